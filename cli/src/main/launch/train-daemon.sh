@@ -90,7 +90,7 @@ daemon b "-XX:DumpLoadedClassList=$work/classes" &
 daemons="$daemons $!"
 live worker
 # Containers, their images and networks, the kernel's mesh and routes need root, so their classes are listed instead.
-untrained='dev/skein/(containerd|model|overlay|host/(net|cgroup|file|process)|ingress/(kernel|process)|node/address|manager/image/transfer)/'
+untrained='dev/skein/(common|containerd|model|overlay|host/(net|cgroup|file|process)|ingress/(kernel|process)|node/address|manager/image/transfer)/'
 untrained="$untrained|dev/skein/worker/(containerd|image/(registry|service|store)|route|runtime|stats)/"
 untrained="$untrained|dev/skein/worker/(engine/Container|vm/UefiFirmware|volume/store/(CopyUp|Staged|VolumeStore))"
 untrained="$untrained|com/google/gson/|io/grpc/netty/ProtocolNeg|org/apache/hc/(?!.*(nio|[aA]sync|react|http2|bootstrap|auth/|cookie|compress|fluent))"

@@ -6,7 +6,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.resident.Resident;
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintStream;

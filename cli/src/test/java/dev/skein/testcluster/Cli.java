@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.skein.cli.command.Program;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Interrupts;
-import dev.skein.model.CommandWords;
+import dev.skein.common.text.CommandWords;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.time.Duration;

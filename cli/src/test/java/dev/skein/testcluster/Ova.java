@@ -2,7 +2,7 @@ package dev.skein.testcluster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.model.Sha256;
+import dev.skein.common.crypto.Sha256;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -6,7 +6,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.LocalNodeInfo;
 import dev.skein.proto.v1.LocalNodeState;

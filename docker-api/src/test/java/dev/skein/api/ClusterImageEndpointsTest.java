@@ -4,13 +4,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.api.HttpClientSocket.Answer;
+import dev.skein.common.crypto.Sha256;
 import dev.skein.host.file.BlobStore;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.image.service.ImageRecordsService;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Sha256;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.HolderState;

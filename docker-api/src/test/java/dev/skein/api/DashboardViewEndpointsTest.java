@@ -3,7 +3,7 @@ package dev.skein.api;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.NodeAvailability;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -14,7 +14,7 @@ import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Event;

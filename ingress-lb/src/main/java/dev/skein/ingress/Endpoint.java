@@ -1,6 +1,6 @@
 package dev.skein.ingress;
 
-import dev.skein.model.Ports;
+import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;

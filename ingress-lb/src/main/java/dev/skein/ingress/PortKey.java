@@ -1,6 +1,6 @@
 package dev.skein.ingress;
 
-import dev.skein.model.Ports;
+import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.Protocol;
 
 /// A port and its protocol: unique among the published ports of a node.

@@ -45,7 +45,7 @@ class ArchitectureTest {
               "jdk..",
               "com.sun..",
               "org.jspecify..",
-              "dev.skein.(host|ingress|metrics|model|proto)..",
+              "dev.skein.(common|host|ingress|metrics|model|proto)..",
               "io.netty..",
               "com.google.(protobuf|gson)..",
               "org.slf4j..",

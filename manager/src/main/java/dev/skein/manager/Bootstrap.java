@@ -1,9 +1,9 @@
 package dev.skein.manager;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.backup.query.RestoredTokens;
 import dev.skein.manager.member.ca.JoinToken;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;

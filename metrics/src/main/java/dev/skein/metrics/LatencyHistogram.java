@@ -1,7 +1,7 @@
 package dev.skein.metrics;
 
 import com.google.protobuf.Timestamp;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;

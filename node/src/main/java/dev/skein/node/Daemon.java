@@ -5,7 +5,7 @@ import dev.skein.api.backend.ComposeReader;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiConfig;
 import dev.skein.api.http.ApiLimits;
-import dev.skein.model.DurableFile;
+import dev.skein.common.file.DurableFile;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.directory.DaemonLock;
 import dev.skein.node.member.LocalWorkers;

@@ -2,7 +2,7 @@ package dev.skein.node;
 
 import dev.skein.api.ApiServer;
 import dev.skein.api.backend.LocalNode;
-import dev.skein.model.AuditLog;
+import dev.skein.model.access.AuditLog;
 import dev.skein.node.address.AddressCheck;
 import dev.skein.node.address.AddressWatch;
 import dev.skein.node.api.ApiPort;

@@ -1,6 +1,6 @@
 package dev.skein.overlay;
 
-import dev.skein.model.Ports;
+import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;

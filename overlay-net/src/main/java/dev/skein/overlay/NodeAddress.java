@@ -1,7 +1,7 @@
 package dev.skein.overlay;
 
-import dev.skein.model.NumericAddress;
-import dev.skein.model.Tunnels;
+import dev.skein.common.net.NumericAddress;
+import dev.skein.model.tunnel.Tunnels;
 import java.io.UncheckedIOException;
 import java.net.Inet4Address;
 import java.net.InetAddress;

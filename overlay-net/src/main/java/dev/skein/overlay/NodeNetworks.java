@@ -2,8 +2,8 @@ package dev.skein.overlay;
 
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Threads;
-import dev.skein.model.Lans;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Lans;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.wiring.KernelSupport;

@@ -1,6 +1,6 @@
 package dev.skein.overlay;
 
-import dev.skein.model.Cidr;
+import dev.skein.common.net.Cidr;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.SandboxRecord;
 import dev.skein.proto.v1.SandboxRecord.Link;

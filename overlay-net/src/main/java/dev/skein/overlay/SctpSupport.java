@@ -1,6 +1,6 @@
 package dev.skein.overlay;
 
-import dev.skein.model.Ports;
+import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.NodeDescription;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package dev.skein.overlay;
 
-import dev.skein.model.Ports;
+import dev.skein.model.network.Ports;
 import dev.skein.overlay.dns.NameServer;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.PortConfig;

@@ -3,7 +3,7 @@ package dev.skein.overlay;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.model.Cidr;
+import dev.skein.common.net.Cidr;
 import dev.skein.overlay.NodeAddress.Interface;
 import java.net.InetAddress;
 import java.util.List;

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.host.net.Namespace;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.NetworkAttachment;

@@ -10,8 +10,8 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.junit.jupiter.api.Assumptions.abort;
 
 import dev.skein.host.net.Namespace;
-import dev.skein.model.Lans;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Lans;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.Hosts.Host;
 import dev.skein.proto.v1.Diagnosis.Finding;

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.NetworkChanges;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.NetworkPeer;

@@ -1,5 +1,5 @@
-/// Semantics of the messages for managers, workers, the API and the client: defaults, the order of
-/// task states, and times.
+/// What the messages mean to managers, workers, the API and the client: their defaults and shared
+/// rules, in one package for each feature's noun.
 @NullMarked
 package dev.skein.model;
 

@@ -1,7 +1,7 @@
 package dev.skein.state;
 
 import com.google.protobuf.Message;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;

@@ -1,8 +1,8 @@
 package dev.skein.state;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.BackupInfo;
 import dev.skein.state.seal.Passphrase;
 import dev.skein.state.seal.SealException;

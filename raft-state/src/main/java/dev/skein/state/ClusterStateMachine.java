@@ -1,7 +1,7 @@
 package dev.skein.state;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ChangeSet;
 import java.io.IOException;
 import java.io.InputStream;

@@ -1,6 +1,6 @@
 package dev.skein.state;
 
-import dev.skein.model.FileReference;
+import dev.skein.model.task.FileReference;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Service;

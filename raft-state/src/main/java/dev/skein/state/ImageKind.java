@@ -1,7 +1,7 @@
 package dev.skein.state;
 
-import dev.skein.model.ImageName;
-import dev.skein.model.TaskImages;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.task.TaskImages;
 import dev.skein.proto.v1.Image;
 import java.util.HashSet;
 import java.util.Map;

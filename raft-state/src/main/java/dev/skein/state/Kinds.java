@@ -2,7 +2,7 @@ package dev.skein.state;
 
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
-import dev.skein.model.FileReference;
+import dev.skein.model.task.FileReference;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Cluster;

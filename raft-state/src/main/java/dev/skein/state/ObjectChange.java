@@ -1,7 +1,7 @@
 package dev.skein.state;
 
 import com.google.protobuf.Message;
-import dev.skein.model.StandbySettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.VolumeJob;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;

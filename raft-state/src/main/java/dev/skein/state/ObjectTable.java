@@ -1,7 +1,7 @@
 package dev.skein.state;
 
 import com.google.protobuf.Message;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import dev.skein.proto.v1.Object;
 import org.jspecify.annotations.Nullable;
 

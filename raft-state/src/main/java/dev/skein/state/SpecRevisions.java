@@ -1,6 +1,6 @@
 package dev.skein.state;
 
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SpecRevision;

@@ -1,8 +1,8 @@
 package dev.skein.state;
 
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.ImageName;
-import dev.skein.model.NodeStates;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HolderState;

@@ -1,7 +1,7 @@
 package dev.skein.state;
 
 import com.google.protobuf.Timestamp;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskDesiredChange;

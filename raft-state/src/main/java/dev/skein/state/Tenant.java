@@ -1,7 +1,7 @@
 package dev.skein.state;
 
-import dev.skein.model.ImageName;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Share;

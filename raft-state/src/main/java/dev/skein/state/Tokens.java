@@ -1,6 +1,6 @@
 package dev.skein.state;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Token;
 import dev.skein.proto.v1.UserRole;

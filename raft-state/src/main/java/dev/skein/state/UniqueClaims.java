@@ -1,8 +1,8 @@
 package dev.skein.state;
 
 import com.google.protobuf.Message;
-import dev.skein.model.Lans;
-import dev.skein.model.TaskStates;
+import dev.skein.model.network.Lans;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.ContainerAttachment;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachment;

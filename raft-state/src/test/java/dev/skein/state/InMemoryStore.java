@@ -1,6 +1,6 @@
 package dev.skein.state;
 
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ChangeSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;

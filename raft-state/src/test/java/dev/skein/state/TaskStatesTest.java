@@ -7,7 +7,7 @@ import static dev.skein.state.Fixtures.status;
 import static dev.skein.state.Fixtures.task;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;

@@ -2,8 +2,8 @@ package dev.skein.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.Defaults;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.ReplicatedMode;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceMode;

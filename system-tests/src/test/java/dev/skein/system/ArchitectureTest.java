@@ -30,17 +30,18 @@ import java.util.stream.Stream;
 class ArchitectureTest {
   /// What a module may use, by the word after `dev.skein`.
   private static final Map<String, Set<String>> USES =
-      Map.of(
-          "model", Set.of(),
-          "template", Set.of(),
-          "metrics", Set.of(),
-          "host", Set.of(),
-          "state", Set.of("metrics"),
-          "overlay", Set.of("host"),
-          "ingress", Set.of("host", "metrics"),
-          "manager", Set.of("host", "state", "metrics", "template"),
-          "api", Set.of("state", "metrics", "host"),
-          "worker", Set.of("overlay", "ingress", "host", "metrics", "template"));
+      Map.ofEntries(
+          Map.entry("common", Set.of()),
+          Map.entry("model", Set.of()),
+          Map.entry("template", Set.of()),
+          Map.entry("metrics", Set.of()),
+          Map.entry("host", Set.of()),
+          Map.entry("state", Set.of("metrics")),
+          Map.entry("overlay", Set.of("host")),
+          Map.entry("ingress", Set.of("host", "metrics")),
+          Map.entry("manager", Set.of("host", "state", "metrics", "template")),
+          Map.entry("api", Set.of("state", "metrics", "host")),
+          Map.entry("worker", Set.of("overlay", "ingress", "host", "metrics", "template")));
 
   /// These modules combine the others, and Maven refuses a circle among them.
   private static final Set<String> COMBINING = Set.of("node", "cli", "chaos");
@@ -72,6 +73,15 @@ class ArchitectureTest {
                         type -> isForeign(type.getPackageName(), module, allowed)))
                 .check(classes));
   }
+
+  @ArchTest
+  static final ArchRule theCommonPartsKnowNoModel =
+      noClasses()
+          .that()
+          .resideInAPackage("dev.skein.common..")
+          .should()
+          .dependOnClassesThat()
+          .resideInAnyPackage("dev.skein.model..", "dev.skein.proto..");
 
   @ArchTest
   static final ArchRule packagesFormNoCircle =
@@ -116,7 +126,7 @@ class ArchitectureTest {
   private static boolean isForeign(String name, String module, Set<String> allowed) {
     var words = name.split("\\.", -1);
     return name.startsWith("dev.skein.")
-        && !Set.of("proto", "model", "containerd").contains(words[2])
+        && !Set.of("proto", "common", "model", "containerd").contains(words[2])
         && !words[2].equals(module)
         && !allowed.contains(words[2]);
   }

@@ -9,7 +9,7 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import java.nio.channels.FileChannel;
 import java.nio.file.StandardCopyOption;
 import java.util.List;

@@ -1,12 +1,12 @@
 package dev.skein.template;
 
-import static dev.skein.model.InputChecks.require;
+import static dev.skein.common.text.InputChecks.require;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import java.math.BigDecimal;
 import java.util.IllegalFormatException;
 import java.util.List;

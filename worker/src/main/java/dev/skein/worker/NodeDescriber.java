@@ -2,7 +2,7 @@ package dev.skein.worker;
 
 import com.sun.management.OperatingSystemMXBean;
 import dev.skein.host.cgroup.CgroupFeature;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.EngineDescription;
 import dev.skein.proto.v1.GenericResource;

@@ -1,5 +1,6 @@
 package dev.skein.worker;
 
+import dev.skein.common.net.NumericAddress;
 import dev.skein.host.net.Namespace;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
@@ -9,8 +10,7 @@ import dev.skein.ingress.kernel.KernelMesh;
 import dev.skein.ingress.process.ProxyCommand;
 import dev.skein.ingress.process.ProxyDirectory;
 import dev.skein.ingress.proxy.ProxyMesh;
-import dev.skein.model.Networks;
-import dev.skein.model.NumericAddress;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.tunnel.Tunnel;

@@ -2,8 +2,8 @@ package dev.skein.worker;
 
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Vms;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.DispatcherMessage;

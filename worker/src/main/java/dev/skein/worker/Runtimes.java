@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import dev.skein.host.process.MemoryGuard;
 import dev.skein.host.process.ProcessId;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.runtime.container.ContainerRuntimeConfig;

@@ -2,7 +2,7 @@ package dev.skein.worker;
 
 import dev.skein.host.file.FileTree;
 import dev.skein.host.oci.NodeImages;
-import dev.skein.model.RegistryAuths;
+import dev.skein.model.image.RegistryAuths;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.wiring.Underlay;

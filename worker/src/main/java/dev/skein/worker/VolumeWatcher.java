@@ -1,8 +1,8 @@
 package dev.skein.worker;
 
-import dev.skein.model.AnonymousVolumes;
-import dev.skein.model.Backoff;
-import dev.skein.model.Times;
+import dev.skein.common.time.Backoff;
+import dev.skein.common.time.Times;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeVolumeNames;
 import dev.skein.worker.agent.Agent;

@@ -1,5 +1,7 @@
 package dev.skein.worker;
 
+import dev.skein.common.crypto.SystemAuthorities;
+import dev.skein.common.net.NumericAddress;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.oci.NodeImages;
@@ -9,9 +11,7 @@ import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.Networks;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.SystemAuthorities;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.tunnel.Tunnel;

@@ -2,7 +2,7 @@ package dev.skein.worker;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.Backoff;
+import dev.skein.common.time.Backoff;
 import java.time.Duration;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;

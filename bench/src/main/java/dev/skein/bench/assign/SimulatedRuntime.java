@@ -2,7 +2,7 @@ package dev.skein.bench.assign;
 
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.Signal;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.TaskExit;

@@ -1,11 +1,11 @@
 package dev.skein.bench.assign;
 
+import dev.skein.common.time.RealTime;
 import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.rpc.ManagerChannels;
-import dev.skein.model.Networks;
-import dev.skein.model.RealTime;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.network.Networks;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.node.identity.CertificateEnrolment;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.overlay.AttachRequest;

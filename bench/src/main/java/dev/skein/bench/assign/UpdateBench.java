@@ -4,7 +4,7 @@ import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.Json;
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

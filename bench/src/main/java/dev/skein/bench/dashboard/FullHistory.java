@@ -1,8 +1,8 @@
 package dev.skein.bench.dashboard;
 
-import dev.skein.model.RealTime;
-import dev.skein.model.Sha256;
-import dev.skein.model.UsageMetric;
+import dev.skein.common.crypto.Sha256;
+import dev.skein.common.time.RealTime;
+import dev.skein.model.capacity.UsageMetric;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

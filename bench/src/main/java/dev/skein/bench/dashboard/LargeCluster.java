@@ -6,7 +6,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.DispatcherMessage;

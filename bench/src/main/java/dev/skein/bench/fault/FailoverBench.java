@@ -10,7 +10,7 @@ import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

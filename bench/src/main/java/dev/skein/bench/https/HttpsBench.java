@@ -1,10 +1,10 @@
 package dev.skein.bench.https;
 
 import dev.skein.bench.Figures;
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.time.RealTime;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Programs;
-import dev.skein.model.LetterCase;
-import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.net.Socket;
 import java.util.ArrayList;

@@ -1,9 +1,9 @@
 package dev.skein.bench.https;
 
 import dev.skein.bench.cluster.LocalCluster;
+import dev.skein.common.time.RealTime;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Programs;
-import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

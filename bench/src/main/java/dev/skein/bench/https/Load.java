@@ -1,6 +1,6 @@
 package dev.skein.bench.https;
 
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import java.io.IOException;
 import java.util.regex.Pattern;
 

@@ -1,7 +1,7 @@
 package dev.skein.bench.https;
 
+import dev.skein.common.time.RealTime;
 import dev.skein.host.process.MemoryUse;
-import dev.skein.model.RealTime;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
 

@@ -1,7 +1,7 @@
 package dev.skein.bench.mesh;
 
+import dev.skein.common.time.RealTime;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.RealTime;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;

@@ -2,11 +2,11 @@ package dev.skein.bench.mesh;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.mesh.Testbed.Route;
+import dev.skein.common.time.RealTime;
 import dev.skein.host.net.Namespace;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.PublishedPort;
-import dev.skein.model.RealTime;
 import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.net.InetSocketAddress;

@@ -1,6 +1,7 @@
 package dev.skein.bench.mesh;
 
 import dev.skein.bench.cluster.LocalCluster;
+import dev.skein.common.time.RealTime;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Namespace;
 import dev.skein.ingress.Endpoint;
@@ -12,7 +13,6 @@ import dev.skein.ingress.kernel.KernelMesh;
 import dev.skein.ingress.process.ProxyCommand;
 import dev.skein.ingress.process.ProxyDirectory;
 import dev.skein.ingress.proxy.ProxyMesh;
-import dev.skein.model.RealTime;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortOptions;

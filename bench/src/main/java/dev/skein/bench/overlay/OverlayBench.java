@@ -2,8 +2,8 @@ package dev.skein.bench.overlay;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.mesh.BulkSource;
+import dev.skein.common.time.RealTime;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.RealTime;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;

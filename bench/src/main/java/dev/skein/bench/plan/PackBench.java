@@ -2,14 +2,14 @@ package dev.skein.bench.plan;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.dashboard.FullHistory;
+import dev.skein.common.time.RealTime;
 import dev.skein.host.file.FileTree;
 import dev.skein.manager.capacity.pack.UsageConsolidation;
 import dev.skein.manager.capacity.usage.DemandProfileReader;
 import dev.skein.manager.capacity.usage.UsageStore;
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.volume.state.VolumeGroup;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.RealTime;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ConsolidationQuery;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;

@@ -1,7 +1,7 @@
 package dev.skein.bench.plan;
 
 import dev.skein.bench.Figures;
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import dev.skein.proto.v1.TaskState;
 import java.io.IOException;
 import java.util.ArrayList;

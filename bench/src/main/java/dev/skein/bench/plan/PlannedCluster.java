@@ -1,10 +1,10 @@
 package dev.skein.bench.plan;
 
 import com.sun.management.OperatingSystemMXBean;
+import dev.skein.common.time.RealTime;
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.loop.ControlCore;
 import dev.skein.manager.plan.loop.Planners;
-import dev.skein.model.RealTime;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Node;

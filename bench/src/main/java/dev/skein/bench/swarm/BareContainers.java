@@ -1,6 +1,7 @@
 package dev.skein.bench.swarm;
 
 import com.google.protobuf.ByteString;
+import dev.skein.common.time.RealTime;
 import dev.skein.containerd.Container;
 import dev.skein.containerd.ContainerMessage;
 import dev.skein.containerd.CreateTaskRequest;
@@ -11,7 +12,6 @@ import dev.skein.containerd.Mount;
 import dev.skein.containerd.ProcessRequest;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Signal;
-import dev.skein.model.RealTime;
 import dev.skein.worker.containerd.Containerd;
 import dev.skein.worker.sandbox.PrivateContainerd;
 import java.io.IOException;

@@ -2,8 +2,8 @@ package dev.skein.bench.swarm;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
+import dev.skein.common.time.RealTime;
 import dev.skein.host.process.ProcFs;
-import dev.skein.model.RealTime;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -2,8 +2,8 @@ package dev.skein.bench.swarm;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.common.time.RealTime;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;

@@ -2,10 +2,10 @@ package dev.skein.bench.swarm;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
+import dev.skein.common.time.RealTime;
 import dev.skein.host.process.MemoryUse;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
-import dev.skein.model.RealTime;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.LinkedHashMap;

@@ -5,10 +5,10 @@ import static dev.skein.bench.swarm.Workstation.DOCKER;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
+import dev.skein.common.time.RealTime;
 import dev.skein.host.process.IoRunnable;
 import dev.skein.host.process.MemoryUse;
 import dev.skein.host.process.Programs;
-import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

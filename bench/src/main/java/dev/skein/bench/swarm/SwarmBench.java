@@ -2,9 +2,9 @@ package dev.skein.bench.swarm;
 
 import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
+import dev.skein.common.time.RealTime;
 import dev.skein.host.process.MemoryUse;
 import dev.skein.host.process.Programs;
-import dev.skein.model.RealTime;
 import dev.skein.worker.sandbox.Layers;
 import java.io.IOException;
 import java.nio.file.Path;

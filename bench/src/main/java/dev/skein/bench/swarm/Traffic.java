@@ -1,8 +1,8 @@
 package dev.skein.bench.swarm;
 
 import com.google.gson.JsonParser;
+import dev.skein.common.time.RealTime;
 import dev.skein.host.process.Programs;
-import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

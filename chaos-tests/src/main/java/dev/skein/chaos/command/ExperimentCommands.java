@@ -22,7 +22,7 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.model.TextFile;
+import dev.skein.common.file.TextFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -10,7 +10,7 @@ import dev.skein.cli.format.Json;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.jvm.ClassResources;
 import dev.skein.host.process.Programs;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.StandbyStatus;

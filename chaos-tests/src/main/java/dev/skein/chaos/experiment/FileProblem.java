@@ -1,6 +1,6 @@
 package dev.skein.chaos.experiment;
 
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 
 /// A problem in an experiment's file.
 ///

@@ -1,6 +1,6 @@
 package dev.skein.chaos.experiment;
 
-import dev.skein.model.GoDuration;
+import dev.skein.common.time.GoDuration;
 import java.time.Duration;
 
 /// Formats values for people.

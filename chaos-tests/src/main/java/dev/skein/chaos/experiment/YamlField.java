@@ -1,7 +1,7 @@
 package dev.skein.chaos.experiment;
 
 import dev.skein.cli.yaml.YamlDocument;
-import dev.skein.model.GoDuration;
+import dev.skein.common.time.GoDuration;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -1,7 +1,7 @@
 package dev.skein.chaos.fault;
 
 import dev.skein.chaos.lab.DetachedShell;
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;

@@ -10,7 +10,7 @@ import dev.skein.cli.client.LogFrames;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.dev.ProcessServiceSpec;
 import dev.skein.cli.format.Json;
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;

@@ -5,7 +5,7 @@ import dev.skein.chaos.lab.ChaosNode;
 import dev.skein.chaos.lab.FaultableHost;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.skein.chaos.fault;
 
 import dev.skein.chaos.fault.Fault.Option;
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

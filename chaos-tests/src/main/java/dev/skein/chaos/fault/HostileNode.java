@@ -1,7 +1,7 @@
 package dev.skein.chaos.fault;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.proto.v1.AgentHello;

@@ -2,8 +2,8 @@ package dev.skein.chaos.fault;
 
 import dev.skein.chaos.lab.LabDisk;
 import dev.skein.chaos.lab.LabNode;
-import dev.skein.model.AtomicFile;
-import dev.skein.model.DurableFile;
+import dev.skein.common.file.AtomicFile;
+import dev.skein.common.file.DurableFile;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;

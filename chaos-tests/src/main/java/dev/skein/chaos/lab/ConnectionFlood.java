@@ -1,7 +1,7 @@
 package dev.skein.chaos.lab;
 
+import dev.skein.common.time.RealTime;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;

@@ -1,8 +1,8 @@
 package dev.skein.chaos.lab;
 
 import dev.skein.chaos.lab.FramePort.Readiness;
+import dev.skein.common.time.RealTime;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.RealTime;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package dev.skein.chaos.lab;
 
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

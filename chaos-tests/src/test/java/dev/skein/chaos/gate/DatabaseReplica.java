@@ -7,7 +7,7 @@ import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.format.Json;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Programs;
-import dev.skein.model.StandbySettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.VolumeJob;

@@ -2,7 +2,7 @@ package dev.skein.chaos.gate;
 
 import dev.skein.chaos.gate.GatePlan.Step;
 import dev.skein.chaos.sabotage.Defect;
-import dev.skein.model.GoDuration;
+import dev.skein.common.time.GoDuration;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.IOException;

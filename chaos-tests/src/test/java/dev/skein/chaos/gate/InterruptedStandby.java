@@ -14,7 +14,7 @@ import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.LabJob;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
-import dev.skein.model.StandbySettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import java.io.Closeable;
 import java.io.IOException;

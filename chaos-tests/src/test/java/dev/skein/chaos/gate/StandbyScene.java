@@ -4,7 +4,7 @@ import dev.skein.chaos.lab.AlertReceiver;
 import dev.skein.chaos.lab.LabJob;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -22,7 +22,7 @@ public enum Defect {
       List.of(
           force("org.apache.ratis.server.raftlog.segmented.BufferedWriteChannel"),
           force("org.apache.ratis.util.FileUtils$1"),
-          force("dev.skein.model.DurableFile"))),
+          force("dev.skein.common.file.DurableFile"))),
 
   /// A restarted manager has forgotten its term and its vote.
   DOUBLE_TERM(

@@ -1,7 +1,7 @@
 package dev.skein.cli.client;
 
-import dev.skein.model.ApiToken;
-import dev.skein.model.TextFile;
+import dev.skein.common.file.TextFile;
+import dev.skein.model.access.ApiToken;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

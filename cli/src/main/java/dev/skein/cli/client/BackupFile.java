@@ -1,7 +1,7 @@
 package dev.skein.cli.client;
 
 import com.google.gson.JsonObject;
-import dev.skein.model.AtomicFile;
+import dev.skein.common.file.AtomicFile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.Channels;

@@ -1,7 +1,7 @@
 package dev.skein.cli.client;
 
+import dev.skein.common.text.LetterCase;
 import dev.skein.host.process.Programs;
-import dev.skein.model.LetterCase;
 import java.util.ArrayList;
 import java.util.List;
 

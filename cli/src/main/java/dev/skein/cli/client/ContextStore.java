@@ -1,10 +1,10 @@
 package dev.skein.cli.client;
 
+import dev.skein.common.file.AtomicFile;
+import dev.skein.common.file.TextFile;
+import dev.skein.common.text.UserText;
 import dev.skein.host.file.FileTree;
-import dev.skein.model.ApiToken;
-import dev.skein.model.AtomicFile;
-import dev.skein.model.TextFile;
-import dev.skein.model.UserText;
+import dev.skein.model.access.ApiToken;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

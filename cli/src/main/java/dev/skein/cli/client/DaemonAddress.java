@@ -1,6 +1,6 @@
 package dev.skein.cli.client;
 
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;

@@ -1,6 +1,6 @@
 package dev.skein.cli.client;
 
-import dev.skein.model.ApiToken;
+import dev.skein.model.access.ApiToken;
 import java.io.BufferedInputStream;
 import java.io.Closeable;
 import java.io.FilterOutputStream;

@@ -1,7 +1,7 @@
 package dev.skein.cli.client;
 
-import dev.skein.model.ApiToken;
-import dev.skein.model.Sha256;
+import dev.skein.common.crypto.Sha256;
+import dev.skein.model.access.ApiToken;
 import java.security.GeneralSecurityException;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;

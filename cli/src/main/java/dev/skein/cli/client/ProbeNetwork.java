@@ -2,7 +2,7 @@ package dev.skein.cli.client;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package dev.skein.cli.client;
 
-import dev.skein.model.ApiToken;
-import dev.skein.model.PemKeyReader;
+import dev.skein.common.crypto.PemKeyReader;
+import dev.skein.model.access.ApiToken;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;

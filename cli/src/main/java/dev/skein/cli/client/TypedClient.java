@@ -5,7 +5,7 @@ import com.google.gson.JsonObject;
 import com.google.protobuf.Message;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.format.Json;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

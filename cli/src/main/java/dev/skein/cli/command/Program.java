@@ -14,7 +14,7 @@ import dev.skein.cli.framework.FailureMessages;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.Help;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.model.TypoSuggestion;
+import dev.skein.common.text.TypoSuggestion;
 import dev.skein.template.TemplateException;
 import java.io.IOException;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package dev.skein.cli.daemon;
 
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.time.ZoneId;

@@ -7,7 +7,7 @@ import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 import static java.util.Objects.requireNonNull;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.LabPulse;
 import dev.skein.proto.v1.LabView;

@@ -13,7 +13,7 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.host.process.Polling;
 import dev.skein.host.process.Programs;
-import dev.skein.model.UsageMetric;
+import dev.skein.model.capacity.UsageMetric;
 import dev.skein.node.swarm.TaskLeftovers;
 import dev.skein.proto.v1.LabPulse;
 import java.io.Closeable;

@@ -20,7 +20,7 @@ import dev.skein.cli.framework.CommandProvider;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.model.Routes;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.RoutingConfig;
 import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
 import java.io.IOException;

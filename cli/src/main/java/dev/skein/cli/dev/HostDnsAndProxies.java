@@ -1,7 +1,7 @@
 package dev.skein.cli.dev;
 
+import dev.skein.common.net.NumericAddress;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.NumericAddress;
 import dev.skein.overlay.dns.UpstreamDns;
 import java.net.Inet4Address;
 import java.net.InetAddress;

@@ -2,10 +2,10 @@ package dev.skein.cli.dev;
 
 import com.google.gson.JsonParser;
 import dev.skein.cli.framework.FailureException;
+import dev.skein.common.net.Cidr;
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.Cidr;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.channels.ServerSocketChannel;

@@ -3,7 +3,7 @@ package dev.skein.cli.dev;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Interrupts;
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import dev.skein.proto.v1.LabCall;
 import dev.skein.proto.v1.LabReply;
 import java.io.IOException;

@@ -3,7 +3,7 @@ package dev.skein.cli.dev;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.skein.cli.format.Json;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import java.time.Duration;
 import java.util.List;
 

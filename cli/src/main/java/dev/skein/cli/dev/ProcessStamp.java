@@ -2,7 +2,7 @@ package dev.skein.cli.dev;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.model.AtomicFile;
+import dev.skein.common.file.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;

@@ -1,7 +1,7 @@
 package dev.skein.cli.dev;
 
 import dev.skein.cli.client.RequestTarget;
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;

@@ -1,6 +1,6 @@
 package dev.skein.cli.format;
 
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import java.math.BigDecimal;
 import java.util.LinkedHashMap;
 import java.util.List;

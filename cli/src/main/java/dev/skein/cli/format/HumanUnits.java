@@ -1,7 +1,7 @@
 package dev.skein.cli.format;
 
 import com.google.protobuf.Timestamp;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import java.math.BigDecimal;
 import java.math.MathContext;
 import java.time.DateTimeException;

@@ -9,7 +9,7 @@ import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonToken;
 import com.google.gson.stream.JsonWriter;
 import com.google.gson.stream.MalformedJsonException;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.Reader;

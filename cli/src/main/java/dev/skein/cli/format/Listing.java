@@ -4,7 +4,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import dev.skein.template.Template;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

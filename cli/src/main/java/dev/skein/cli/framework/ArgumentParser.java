@@ -1,6 +1,6 @@
 package dev.skein.cli.framework;
 
-import dev.skein.model.TypoSuggestion;
+import dev.skein.common.text.TypoSuggestion;
 import java.util.List;
 import picocli.CommandLine;
 import picocli.CommandLine.MissingParameterException;

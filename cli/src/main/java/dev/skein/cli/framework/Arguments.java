@@ -3,7 +3,7 @@ package dev.skein.cli.framework;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.value.KeyValue;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

@@ -1,6 +1,6 @@
 package dev.skein.cli.framework;
 
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -3,7 +3,7 @@ package dev.skein.cli.framework;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.UnknownOutcomeException;
 import dev.skein.cli.client.UnreachableException;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

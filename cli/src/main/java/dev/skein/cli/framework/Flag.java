@@ -1,7 +1,7 @@
 package dev.skein.cli.framework;
 
 import dev.skein.cli.value.KeyValue;
-import dev.skein.model.GoDuration;
+import dev.skein.common.time.GoDuration;
 import java.util.List;
 import java.util.function.Function;
 

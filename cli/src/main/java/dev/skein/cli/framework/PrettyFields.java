@@ -2,7 +2,7 @@ package dev.skein.cli.framework;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import java.util.function.LongFunction;
 
 /// Builds the output of `--pretty`: one name and value per line, some under a heading.

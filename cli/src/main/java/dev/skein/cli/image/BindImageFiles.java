@@ -2,12 +2,12 @@ package dev.skein.cli.image;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.framework.FailureException;
+import dev.skein.common.crypto.Sha256;
 import dev.skein.host.oci.ArchiveWriter;
 import dev.skein.host.oci.Blob;
 import dev.skein.host.oci.PackedImage;
 import dev.skein.host.oci.SpoolFile;
-import dev.skein.model.SeedManifests;
-import dev.skein.model.Sha256;
+import dev.skein.model.stack.SeedManifests;
 import dev.skein.proto.v1.SeedManifest;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -3,8 +3,8 @@ package dev.skein.cli.image;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.skein.cli.framework.FailureException;
-import dev.skein.model.ImageName;
-import dev.skein.model.TextFile;
+import dev.skein.common.file.TextFile;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.StoredImage;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;

@@ -2,7 +2,7 @@ package dev.skein.cli.image;
 
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -3,8 +3,8 @@ package dev.skein.cli.image;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.cli.framework.FailureException;
+import dev.skein.common.file.TextFile;
 import dev.skein.host.oci.Blob;
-import dev.skein.model.TextFile;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.OutputStream;

@@ -5,7 +5,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.host.oci.PackedImage;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.StoredImage;
 import java.io.IOException;
 import java.io.InterruptedIOException;

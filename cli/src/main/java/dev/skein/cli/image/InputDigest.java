@@ -2,8 +2,8 @@ package dev.skein.cli.image;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.common.crypto.Sha256;
 import dev.skein.host.oci.Blob;
-import dev.skein.model.Sha256;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;

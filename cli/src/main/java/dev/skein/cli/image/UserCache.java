@@ -1,7 +1,7 @@
 package dev.skein.cli.image;
 
+import dev.skein.common.file.AtomicFile;
 import dev.skein.host.file.FileTree;
-import dev.skein.model.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

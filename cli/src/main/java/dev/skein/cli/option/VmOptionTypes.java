@@ -8,7 +8,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.FailureMessages;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.value.VmValues;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;

@@ -2,7 +2,7 @@ package dev.skein.cli.progress;
 
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;

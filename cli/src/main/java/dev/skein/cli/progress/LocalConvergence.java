@@ -2,11 +2,11 @@ package dev.skein.cli.progress;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
-import dev.skein.model.ConvergenceRules;
-import dev.skein.model.Defaults;
-import dev.skein.model.Mode;
-import dev.skein.model.RuntimeKind;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.service.ConvergenceRules;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.Mode;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.ExplainServiceResponse;

@@ -2,7 +2,7 @@ package dev.skein.cli.progress;
 
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.model.ConvergenceRules;
+import dev.skein.model.service.ConvergenceRules;
 import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.SlotProgress;

@@ -6,7 +6,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.SlotProgress;

@@ -1,7 +1,7 @@
 package dev.skein.cli.value;
 
 import com.google.gson.JsonObject;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

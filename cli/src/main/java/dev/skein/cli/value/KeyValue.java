@@ -1,7 +1,7 @@
 package dev.skein.cli.value;
 
-import dev.skein.model.LetterCase;
-import dev.skein.model.TextFile;
+import dev.skein.common.file.TextFile;
+import dev.skein.common.text.LetterCase;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

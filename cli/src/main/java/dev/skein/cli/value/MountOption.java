@@ -2,9 +2,9 @@ package dev.skein.cli.value;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
-import dev.skein.model.CommaFields;
-import dev.skein.model.LetterCase;
-import dev.skein.model.Quantity;
+import dev.skein.common.text.CommaFields;
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.text.Quantity;
 import java.nio.file.Path;
 
 /// The value of `--mount`, as in Docker: `type=volume,source=data,target=/data,readonly`.

@@ -1,8 +1,8 @@
 package dev.skein.cli.value;
 
 import com.google.gson.JsonObject;
-import dev.skein.model.LetterCase;
-import dev.skein.model.NumericAddress;
+import dev.skein.common.net.NumericAddress;
+import dev.skein.common.text.LetterCase;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -2,7 +2,7 @@ package dev.skein.cli.value;
 
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 
 /// Finds the runtime of a task template.
 public final class TemplateRuntime {

@@ -1,7 +1,7 @@
 package dev.skein.cli.value;
 
 import dev.skein.cli.format.HumanUnits;
-import dev.skein.model.GoDuration;
+import dev.skein.common.time.GoDuration;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.LocalDateTime;

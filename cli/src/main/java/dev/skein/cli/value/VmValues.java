@@ -1,11 +1,11 @@
 package dev.skein.cli.value;
 
 import com.google.gson.JsonObject;
-import dev.skein.model.CommaFields;
-import dev.skein.model.LetterCase;
-import dev.skein.model.Quantity;
-import dev.skein.model.TextFile;
-import dev.skein.model.Vms;
+import dev.skein.common.file.TextFile;
+import dev.skein.common.text.CommaFields;
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.text.Quantity;
+import dev.skein.model.vm.Vms;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package dev.skein.cli.vm;
 
-import dev.skein.model.CardName;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.CardName;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.NetworkCard;

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_16BE;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.model.TextFile;
+import dev.skein.common.file.TextFile;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;

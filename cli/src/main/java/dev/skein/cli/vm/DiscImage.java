@@ -4,7 +4,7 @@ import dev.skein.host.oci.ArchiveWriter;
 import dev.skein.host.oci.Blob;
 import dev.skein.host.oci.ImageImport;
 import dev.skein.host.oci.PackedImage;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.VmSpec;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -2,9 +2,9 @@ package dev.skein.cli.vm;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.common.crypto.Sha256;
 import dev.skein.host.oci.ArchiveWriter;
-import dev.skein.model.CardName;
-import dev.skein.model.Sha256;
+import dev.skein.model.vm.CardName;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.VmExport;

@@ -1,8 +1,8 @@
 package dev.skein.cli.vm;
 
-import dev.skein.model.CardName;
-import dev.skein.model.ImageIdentity;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.CardName;
+import dev.skein.model.vm.ImageIdentity;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.NetworkCard;

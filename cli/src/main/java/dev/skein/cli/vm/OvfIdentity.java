@@ -1,8 +1,8 @@
 package dev.skein.cli.vm;
 
-import dev.skein.model.CardName;
-import dev.skein.model.ImageIdentity;
-import dev.skein.model.Lans;
+import dev.skein.model.network.Lans;
+import dev.skein.model.vm.CardName;
+import dev.skein.model.vm.ImageIdentity;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.skein.cli.yaml;
 
-import dev.skein.model.TextFile;
-import dev.skein.model.UserText;
+import dev.skein.common.file.TextFile;
+import dev.skein.common.text.UserText;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -7,7 +7,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import com.google.gson.JsonArray;
 import dev.skein.cli.train.FakeDaemon;
 import dev.skein.cli.train.FakeDaemon.Answer;
-import dev.skein.model.ApiToken;
+import dev.skein.model.access.ApiToken;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

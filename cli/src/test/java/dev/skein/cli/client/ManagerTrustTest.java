@@ -2,9 +2,9 @@ package dev.skein.cli.client;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.crypto.Sha256;
 import dev.skein.manager.member.ca.InternalRouteCa;
 import dev.skein.manager.member.ca.Pem;
-import dev.skein.model.Sha256;
 import dev.skein.proto.v1.RouteAuthority;
 import java.security.SecureRandom;
 import java.security.cert.CertificateException;

@@ -5,7 +5,7 @@ import dev.skein.cli.framework.Interrupts;
 import dev.skein.cli.train.FakeDaemon;
 import dev.skein.cli.train.FakeDaemon.Answer;
 import dev.skein.cli.train.FakeDaemon.Request;
-import dev.skein.model.CommandWords;
+import dev.skein.common.text.CommandWords;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;

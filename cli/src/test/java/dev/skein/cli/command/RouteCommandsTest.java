@@ -2,7 +2,7 @@ package dev.skein.cli.command;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.RouteCheck;
+import dev.skein.model.route.RouteCheck;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 

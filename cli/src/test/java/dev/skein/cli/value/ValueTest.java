@@ -3,10 +3,10 @@ package dev.skein.cli.value;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.model.CommandWords;
-import dev.skein.model.GoDuration;
-import dev.skein.model.Quantity;
-import dev.skein.model.TextFile;
+import dev.skein.common.file.TextFile;
+import dev.skein.common.text.CommandWords;
+import dev.skein.common.text.Quantity;
+import dev.skein.common.time.GoDuration;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

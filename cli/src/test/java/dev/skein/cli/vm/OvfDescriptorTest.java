@@ -7,8 +7,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.model.ImageIdentity;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.ImageIdentity;
+import dev.skein.model.vm.Vms;
 import dev.skein.testcluster.Ova;
 import java.util.List;
 import java.util.Map;

@@ -2,7 +2,7 @@ package dev.skein.api.access;
 
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.ClientIdentity;
-import dev.skein.model.NumericAddress;
+import dev.skein.common.net.NumericAddress;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;

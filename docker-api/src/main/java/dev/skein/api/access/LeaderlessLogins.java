@@ -2,8 +2,8 @@ package dev.skein.api.access;
 
 import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.http.ApiException;
-import dev.skein.model.Times;
-import dev.skein.model.TokenCredential;
+import dev.skein.common.time.Times;
+import dev.skein.model.access.TokenCredential;
 import dev.skein.proto.v1.CreatedToken;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Token;

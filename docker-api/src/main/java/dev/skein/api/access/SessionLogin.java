@@ -4,7 +4,7 @@ import com.google.protobuf.Empty;
 import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.ErrorResponses;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.CreateTokenRequest;

@@ -1,7 +1,7 @@
 package dev.skein.api.access;
 
 import dev.skein.api.http.ApiException;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.UserRole;
 import java.time.InstantSource;

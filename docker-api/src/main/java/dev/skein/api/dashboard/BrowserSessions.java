@@ -14,7 +14,7 @@ import dev.skein.api.http.Response;
 import dev.skein.api.http.WebSocket;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.api.operation.ReplyFormat;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import dev.skein.proto.v1.CreatedToken;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.SignOnAttempt;

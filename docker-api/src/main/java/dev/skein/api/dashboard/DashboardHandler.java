@@ -6,7 +6,7 @@ import dev.skein.api.http.RequestHead;
 import dev.skein.api.http.Responder;
 import dev.skein.api.http.Response;
 import dev.skein.api.http.WebSocket;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 

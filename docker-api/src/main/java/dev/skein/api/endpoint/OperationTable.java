@@ -59,7 +59,7 @@ import dev.skein.api.operation.AccessGate;
 import dev.skein.api.operation.OpenApi;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.ReplyFormat;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.state.Kinds;
 import io.grpc.Channel;
 import io.grpc.ClientInterceptors;

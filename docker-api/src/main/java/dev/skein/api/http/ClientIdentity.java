@@ -1,6 +1,6 @@
 package dev.skein.api.http;
 
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import io.grpc.Context;
 import io.netty.channel.Channel;
 import io.netty.channel.epoll.EpollDomainSocketChannel;

@@ -3,7 +3,7 @@ package dev.skein.api.http;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.api.http.ClientIdentity.Trust;
-import dev.skein.model.PemKeyReader;
+import dev.skein.common.crypto.PemKeyReader;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;

@@ -10,7 +10,7 @@ import com.google.gson.Strictness;
 import com.google.gson.stream.JsonReader;
 import com.google.gson.stream.JsonToken;
 import com.google.protobuf.ByteString;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import java.io.IOException;
 import java.io.StringReader;
 import java.util.List;

@@ -5,7 +5,7 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
 import dev.skein.api.http.ApiException;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.Options;
 import java.io.IOException;
 import java.io.UncheckedIOException;

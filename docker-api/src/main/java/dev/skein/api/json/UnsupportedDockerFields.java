@@ -3,7 +3,7 @@ package dev.skein.api.json;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonPrimitive;
 import com.google.protobuf.Descriptors.Descriptor;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ExecConfig;
 import java.util.Arrays;

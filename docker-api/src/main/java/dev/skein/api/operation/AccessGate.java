@@ -11,7 +11,7 @@ import dev.skein.api.http.PathPattern;
 import dev.skein.api.http.Request;
 import dev.skein.api.http.Response;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.Principal;

@@ -1,6 +1,6 @@
 package dev.skein.api.operation;
 
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.UserRole;
 
 /// What an operation reveals or changes, and so which role it needs.

@@ -15,7 +15,7 @@ import com.google.protobuf.Timestamp;
 import dev.skein.api.http.ApiVersion;
 import dev.skein.api.http.Request;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.model.GoDuration;
+import dev.skein.common.time.GoDuration;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.Version;
 import java.time.Duration;

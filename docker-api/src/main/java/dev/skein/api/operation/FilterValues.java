@@ -1,7 +1,7 @@
 package dev.skein.api.operation;
 
 import dev.skein.api.http.ApiException;
-import dev.skein.model.FilterValue;
+import dev.skein.model.filter.FilterValue;
 import dev.skein.proto.v1.Filter;
 import java.time.Instant;
 import java.util.List;

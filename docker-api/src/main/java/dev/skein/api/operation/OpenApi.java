@@ -6,7 +6,7 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import com.google.protobuf.Message;
 import dev.skein.api.json.JsonSchemas;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import dev.skein.proto.v1.ApiError;
 import java.util.ArrayList;
 import java.util.List;

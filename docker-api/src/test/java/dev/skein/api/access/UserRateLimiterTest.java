@@ -2,7 +2,7 @@ package dev.skein.api.access;
 
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.UserRole;
 import java.time.Instant;

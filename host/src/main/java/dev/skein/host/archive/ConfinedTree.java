@@ -1,7 +1,7 @@
 package dev.skein.host.archive;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.file.PathHandle;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.PathStat;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;

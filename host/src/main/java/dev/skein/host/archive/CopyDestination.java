@@ -1,6 +1,6 @@
 package dev.skein.host.archive;
 
-import static dev.skein.model.InputChecks.require;
+import static dev.skein.common.text.InputChecks.require;
 
 import dev.skein.host.file.PathHandle;
 import java.io.IOException;

@@ -4,9 +4,9 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
-import dev.skein.model.AtomicFile;
-import dev.skein.model.DurableFile;
-import dev.skein.model.Sha256;
+import dev.skein.common.crypto.Sha256;
+import dev.skein.common.file.AtomicFile;
+import dev.skein.common.file.DurableFile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;

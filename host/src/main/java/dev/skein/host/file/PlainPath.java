@@ -2,8 +2,8 @@ package dev.skein.host.file;
 
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
+import dev.skein.common.file.AtomicFile;
 import dev.skein.host.process.Programs;
-import dev.skein.model.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;

@@ -1,6 +1,6 @@
 package dev.skein.host.file;
 
-import dev.skein.model.AtomicFile;
+import dev.skein.common.file.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;

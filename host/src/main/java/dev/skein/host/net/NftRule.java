@@ -4,8 +4,8 @@ import static dev.skein.host.net.NftExpressions.compare;
 import static dev.skein.host.net.NftExpressions.load;
 import static dev.skein.host.net.NftExpressions.payload;
 
+import dev.skein.common.net.Cidr;
 import dev.skein.host.net.NftBatch.Column;
-import dev.skein.model.Cidr;
 import dev.skein.proto.v1.Protocol;
 import java.net.Inet4Address;
 import java.net.InetAddress;

@@ -2,7 +2,7 @@ package dev.skein.host.oci;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;

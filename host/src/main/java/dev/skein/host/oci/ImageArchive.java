@@ -2,8 +2,8 @@ package dev.skein.host.oci;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
-import dev.skein.model.ImageName;
-import dev.skein.model.Sha256;
+import dev.skein.common.crypto.Sha256;
+import dev.skein.model.image.ImageName;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

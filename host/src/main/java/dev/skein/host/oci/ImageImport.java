@@ -1,12 +1,12 @@
 package dev.skein.host.oci;
 
-import static dev.skein.model.InputChecks.require;
+import static dev.skein.common.text.InputChecks.require;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
-import dev.skein.model.CommandWords;
+import dev.skein.common.text.CommandWords;
 import java.io.IOException;
 import java.util.LinkedHashMap;
 import java.util.List;

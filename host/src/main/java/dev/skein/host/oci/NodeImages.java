@@ -1,6 +1,6 @@
 package dev.skein.host.oci;
 
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 

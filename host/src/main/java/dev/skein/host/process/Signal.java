@@ -1,6 +1,6 @@
 package dev.skein.host.process;
 
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;

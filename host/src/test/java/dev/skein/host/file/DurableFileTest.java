@@ -2,7 +2,7 @@ package dev.skein.host.file;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.DurableFile;
+import dev.skein.common.file.DurableFile;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.concurrent.Callable;

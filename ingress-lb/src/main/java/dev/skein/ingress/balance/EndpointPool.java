@@ -1,7 +1,7 @@
 package dev.skein.ingress.balance;
 
+import dev.skein.common.time.Backoff;
 import dev.skein.ingress.Endpoint;
-import dev.skein.model.Backoff;
 import java.net.InetAddress;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -3,7 +3,7 @@ package dev.skein.ingress.http;
 import dev.skein.ingress.balance.EndpointPool;
 import dev.skein.ingress.balance.RateLimit;
 import dev.skein.metrics.LatencyHistogram;
-import dev.skein.model.Routes;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Route;

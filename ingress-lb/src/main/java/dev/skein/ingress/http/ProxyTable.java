@@ -4,13 +4,13 @@ import static java.util.Objects.requireNonNull;
 import static java.util.Objects.requireNonNullElse;
 import static java.util.stream.Collectors.toSet;
 
+import dev.skein.common.time.Times;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.balance.EndpointPool;
 import dev.skein.ingress.balance.TaskConnectionTable;
 import dev.skein.ingress.route.Router;
-import dev.skein.model.Routes;
-import dev.skein.model.Times;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;

@@ -1,6 +1,6 @@
 package dev.skein.ingress.http;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.GatewayFailure;
 import java.time.Duration;
 import java.util.LinkedHashMap;

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.IoRunnable;
 import dev.skein.ingress.PortKey;
-import dev.skein.model.Ports;
+import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.Protocol;
 import java.io.IOException;
 import java.net.InetAddress;

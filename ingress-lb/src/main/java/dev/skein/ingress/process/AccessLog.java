@@ -3,7 +3,7 @@ package dev.skein.ingress.process;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
 
-import dev.skein.model.AtomicFile;
+import dev.skein.common.file.AtomicFile;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;

@@ -3,7 +3,7 @@ package dev.skein.ingress.process;
 import dev.skein.host.cgroup.ContainmentDetector;
 import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Programs;
-import dev.skein.model.ReleaseInfo;
+import dev.skein.model.cluster.ReleaseInfo;
 import java.io.File;
 import java.io.IOException;
 import java.net.InetAddress;

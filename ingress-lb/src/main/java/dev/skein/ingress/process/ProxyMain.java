@@ -1,10 +1,10 @@
 package dev.skein.ingress.process;
 
 import com.google.protobuf.UnknownFieldSet;
+import dev.skein.common.time.RealTime;
 import dev.skein.host.libc.Libc;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.http.HttpProxy;
-import dev.skein.model.RealTime;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.ProxyHello;
 import dev.skein.proto.v1.ProxyOrder;

@@ -1,7 +1,7 @@
 package dev.skein.ingress.process;
 
+import dev.skein.common.time.Times;
 import dev.skein.ingress.http.HttpProxy;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.GatewayFailure;
 import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.MeshService;

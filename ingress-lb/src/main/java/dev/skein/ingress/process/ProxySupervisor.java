@@ -1,8 +1,8 @@
 package dev.skein.ingress.process;
 
 import dev.skein.host.process.ProcessId;
-import dev.skein.model.OlderProxies;
-import dev.skein.model.Routes;
+import dev.skein.model.route.OlderProxies;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.LostNodes;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;

@@ -1,5 +1,6 @@
 package dev.skein.ingress.proxy;
 
+import dev.skein.common.time.Backoff;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.PortKey;
@@ -9,7 +10,6 @@ import dev.skein.ingress.balance.RateLimit;
 import dev.skein.ingress.balance.TaskConnectionTable;
 import dev.skein.ingress.socket.DescriptorBudget;
 import dev.skein.ingress.socket.LocalAddresses;
-import dev.skein.model.Backoff;
 import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.SessionAffinity;

@@ -2,7 +2,7 @@ package dev.skein.ingress.route;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.model.AuthAddress;
+import dev.skein.model.route.AuthAddress;
 import io.netty.buffer.Unpooled;
 import io.netty.handler.codec.http.DefaultHttpRequest;
 import io.netty.handler.codec.http.FullHttpResponse;

@@ -8,8 +8,8 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
-import dev.skein.model.Htpasswd;
-import dev.skein.model.Routes;
+import dev.skein.common.crypto.Htpasswd;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.RoutingUpdate;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.util.AsciiString;

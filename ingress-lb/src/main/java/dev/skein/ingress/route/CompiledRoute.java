@@ -1,8 +1,8 @@
 package dev.skein.ingress.route;
 
-import dev.skein.model.AuthAddress;
-import dev.skein.model.RedirectTarget;
-import dev.skein.model.Routes;
+import dev.skein.model.route.AuthAddress;
+import dev.skein.model.route.RedirectTarget;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteTls;

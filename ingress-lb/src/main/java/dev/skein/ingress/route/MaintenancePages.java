@@ -2,7 +2,7 @@ package dev.skein.ingress.route;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.model.Routes;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RoutingUpdate;
 import io.netty.handler.codec.http.FullHttpResponse;

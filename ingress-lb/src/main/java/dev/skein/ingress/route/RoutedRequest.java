@@ -1,9 +1,9 @@
 package dev.skein.ingress.route;
 
 import com.google.gson.JsonObject;
-import dev.skein.model.RedirectTarget;
-import dev.skein.model.Routes;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
+import dev.skein.model.route.RedirectTarget;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Route;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpRequest;

@@ -1,6 +1,6 @@
 package dev.skein.ingress.route;
 
-import dev.skein.model.Cidr;
+import dev.skein.common.net.Cidr;
 import java.net.InetAddress;
 import java.util.List;
 

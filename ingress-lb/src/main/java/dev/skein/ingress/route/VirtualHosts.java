@@ -1,6 +1,6 @@
 package dev.skein.ingress.route;
 
-import dev.skein.model.AuthAddress;
+import dev.skein.model.route.AuthAddress;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.Route;

@@ -10,7 +10,7 @@ import static dev.skein.ingress.http.TestProxy.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import java.io.IOException;
 import java.net.Socket;
 import java.time.Duration;

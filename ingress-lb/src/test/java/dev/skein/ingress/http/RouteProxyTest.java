@@ -17,7 +17,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.ingress.Await;
 import dev.skein.ingress.TestClient;
-import dev.skein.model.RouteText;
+import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.LostNodes;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.ProxyUpdate;

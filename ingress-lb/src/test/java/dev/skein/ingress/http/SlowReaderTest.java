@@ -9,9 +9,9 @@ import static dev.skein.ingress.http.TestProxy.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.ingress.Await;
 import dev.skein.ingress.TestClient;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PortOptions;

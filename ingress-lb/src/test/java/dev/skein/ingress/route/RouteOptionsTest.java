@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.OlderProxies;
-import dev.skein.model.RouteText;
+import dev.skein.model.route.OlderProxies;
+import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;

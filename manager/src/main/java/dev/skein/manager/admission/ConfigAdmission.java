@@ -16,7 +16,7 @@ import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.manager.service.admission.ServiceAdmission;
 import dev.skein.manager.volume.admission.RepositoryAdmission;
 import dev.skein.manager.volume.state.BackupRepositories;
-import dev.skein.model.FileReference;
+import dev.skein.model.task.FileReference;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;

@@ -3,12 +3,12 @@ package dev.skein.manager.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
+import dev.skein.common.net.Cidr;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Cidr;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Lans;
-import dev.skein.model.Networks;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.network.Lans;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkSpec;

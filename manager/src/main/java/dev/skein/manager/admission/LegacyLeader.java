@@ -3,7 +3,7 @@ package dev.skein.manager.admission;
 import com.google.protobuf.Message;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.ContainerRules;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.UpdateServiceRequest;

@@ -1,11 +1,11 @@
 package dev.skein.manager.admission;
 
+import dev.skein.common.text.UserText;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
-import dev.skein.model.Principals;
-import dev.skein.model.UserText;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Version;
 import dev.skein.state.ChangeSets;

@@ -1,7 +1,7 @@
 package dev.skein.manager.backup;
 
-import dev.skein.model.DurableFile;
-import dev.skein.model.Times;
+import dev.skein.common.file.DurableFile;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.state.ClusterBackup;
 import dev.skein.state.seal.Passphrase;

@@ -1,9 +1,9 @@
 package dev.skein.manager.backup;
 
 import com.google.protobuf.ByteString;
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.RepositoryCredentials;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.RepositoryAccess;

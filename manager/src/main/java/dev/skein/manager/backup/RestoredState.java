@@ -1,5 +1,6 @@
 package dev.skein.manager.backup;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.backup.query.RestoredTokens;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
@@ -8,10 +9,9 @@ import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.NodeStates;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;

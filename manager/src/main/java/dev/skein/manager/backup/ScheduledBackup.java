@@ -1,13 +1,13 @@
 package dev.skein.manager.backup;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.backup.RepositoryWriter.Kind;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.service.cron.CronException;
 import dev.skein.manager.service.cron.CronSchedule;
-import dev.skein.model.Defaults;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.BackupConfig;
 import dev.skein.proto.v1.BackupStatus;
 import dev.skein.proto.v1.Cluster;

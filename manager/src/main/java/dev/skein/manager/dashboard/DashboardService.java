@@ -10,7 +10,7 @@ import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.DrainPreview;
 import dev.skein.proto.v1.LastKnown;
 import dev.skein.proto.v1.NodeRows;

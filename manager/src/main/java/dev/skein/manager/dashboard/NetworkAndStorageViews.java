@@ -2,16 +2,16 @@ package dev.skein.manager.dashboard;
 
 import static dev.skein.proto.v1.Condition.CONDITION_UNSPECIFIED;
 
+import dev.skein.common.text.UserText;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
-import dev.skein.model.FileReference;
-import dev.skein.model.NodePaths;
-import dev.skein.model.Routes;
-import dev.skein.model.UserText;
+import dev.skein.model.route.Routes;
+import dev.skein.model.task.FileReference;
+import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;

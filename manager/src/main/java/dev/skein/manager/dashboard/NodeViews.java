@@ -10,7 +10,7 @@ import dev.skein.manager.problem.state.ConditionCounts;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.NodeStates;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRow;

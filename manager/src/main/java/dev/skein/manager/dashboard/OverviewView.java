@@ -1,11 +1,11 @@
 package dev.skein.manager.dashboard;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.problem.state.ConditionCounts;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.NodeRow;
 import dev.skein.proto.v1.Overview;
 import dev.skein.proto.v1.Rollout;

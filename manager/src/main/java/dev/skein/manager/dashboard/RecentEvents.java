@@ -5,12 +5,12 @@ import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.Redaction;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.EventRow;

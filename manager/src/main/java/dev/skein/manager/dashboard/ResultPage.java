@@ -1,9 +1,9 @@
 package dev.skein.manager.dashboard;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.time.Times;
 import dev.skein.manager.problem.state.ConditionCounts;
-import dev.skein.model.LetterCase;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Load;
 import dev.skein.proto.v1.Tally;

@@ -1,11 +1,11 @@
 package dev.skein.manager.dashboard;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.text.Quantity;
 import dev.skein.manager.query.ObjectView;
 import dev.skein.manager.stack.RevisionDiff;
-import dev.skein.model.LetterCase;
-import dev.skein.model.Quantity;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Fact;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;

@@ -6,13 +6,13 @@ import static dev.skein.proto.v1.Condition.CONDITION_FAILING;
 import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.problem.state.ConditionCounts;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.RevisionDiff;
 import dev.skein.manager.stack.StackViews;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.SharedVolumes;
-import dev.skein.model.Times;
+import dev.skein.model.stack.SharedVolumes;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.RevisionView;

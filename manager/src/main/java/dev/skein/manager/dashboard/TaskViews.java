@@ -1,5 +1,6 @@
 package dev.skein.manager.dashboard;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
@@ -8,8 +9,7 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskRow;

@@ -1,7 +1,7 @@
 package dev.skein.manager.dashboard;
 
+import dev.skein.common.text.UserText;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.UserText;
 
 /// The texts of views.
 final class ViewText {

@@ -1,7 +1,7 @@
 package dev.skein.manager.dashboard;
 
-import dev.skein.model.Discs;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Discs;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.TaskSpec;

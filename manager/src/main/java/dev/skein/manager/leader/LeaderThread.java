@@ -1,6 +1,6 @@
 package dev.skein.manager.leader;
 
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import io.grpc.Context;

@@ -1,6 +1,6 @@
 package dev.skein.manager.leader;
 
-import dev.skein.model.AuditLog;
+import dev.skein.model.access.AuditLog;
 import dev.skein.state.ratis.RaftConfig;
 import io.grpc.ChannelCredentials;
 import io.grpc.ServerCredentials;

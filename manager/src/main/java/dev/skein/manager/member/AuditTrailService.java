@@ -2,7 +2,7 @@ package dev.skein.manager.member;
 
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.rpc.UnaryResponse;
-import dev.skein.model.AuditLog;
+import dev.skein.model.access.AuditLog;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecords;
 import dev.skein.proto.v1.AuditTrailGrpc;

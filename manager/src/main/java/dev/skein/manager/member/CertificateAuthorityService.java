@@ -1,5 +1,6 @@
 package dev.skein.manager.member;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.JoinToken;
@@ -12,9 +13,8 @@ import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.manager.session.dispatch.ReportedAddress;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.tunnel.admission.TunnelRules;
-import dev.skein.model.Defaults;
-import dev.skein.model.RootCertificates;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.RootCertificates;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.GetRootCertificateRequest;

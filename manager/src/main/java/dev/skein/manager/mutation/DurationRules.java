@@ -3,8 +3,8 @@ package dev.skein.manager.mutation;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import com.google.protobuf.Duration;
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Times;
 import java.util.Locale;
 
 /// Validates durations in specs.

@@ -1,13 +1,13 @@
 package dev.skein.manager.network;
 
+import dev.skein.common.net.Cidr;
+import dev.skein.common.net.NumericAddress;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.model.Cidr;
-import dev.skein.model.Defaults;
-import dev.skein.model.Networks;
-import dev.skein.model.NodeStates;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.TaskStates;
+import dev.skein.model.network.Networks;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.Network;

@@ -1,9 +1,9 @@
 package dev.skein.manager.plan;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.Slot;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;

@@ -1,5 +1,6 @@
 package dev.skein.manager.problem;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.alert.query.ChannelProblems;
 import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.backup.query.ClusterBackupProblems;
@@ -25,7 +26,6 @@ import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.vm.query.GuestProblems;
 import dev.skein.manager.volume.query.StandbyProblems;
 import dev.skein.manager.volume.query.VolumeProblems;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertMute;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;

@@ -6,7 +6,7 @@ import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.route.state.RouteAnswers;
 import dev.skein.manager.rpc.UnaryResponse;
-import dev.skein.model.NodeStates;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.VolumeProgress;

@@ -1,5 +1,6 @@
 package dev.skein.manager.query;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.service.state.JobRuns;
@@ -9,10 +10,9 @@ import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.NodeStates;
-import dev.skein.model.StandbyText;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.StandbyText;
 import dev.skein.proto.v1.BackupStatus;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.IssuedCertificate;

@@ -1,7 +1,7 @@
 package dev.skein.manager.query;
 
 import dev.skein.manager.route.state.ClusterRoutes;
-import dev.skein.model.DnsZone;
+import dev.skein.model.route.DnsZone;
 import dev.skein.state.ClusterState;
 import java.util.List;
 import org.jspecify.annotations.Nullable;

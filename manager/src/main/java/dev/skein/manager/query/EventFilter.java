@@ -1,7 +1,7 @@
 package dev.skein.manager.query;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.EventsRequest;
 import dev.skein.state.Kinds;

@@ -2,14 +2,14 @@ package dev.skein.manager.query;
 
 import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.Migrations;
-import dev.skein.model.Defaults;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DeploymentState;

@@ -2,7 +2,7 @@ package dev.skein.manager.query;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Task;
 import java.util.Collection;
 import java.util.Comparator;

@@ -2,9 +2,9 @@ package dev.skein.manager.query;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.text.LetterCase;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.FilterValue;
-import dev.skein.model.LetterCase;
+import dev.skein.model.filter.FilterValue;
 import dev.skein.proto.v1.Filter;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

@@ -1,6 +1,7 @@
 package dev.skein.manager.query;
 
 import com.google.protobuf.Message;
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.rpc.Rejection;
@@ -10,10 +11,9 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.manager.tunnel.state.TunnelProgress;
 import dev.skein.manager.vm.state.GuestSilence;
-import dev.skein.model.Defaults;
-import dev.skein.model.Mode;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.Mode;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Cluster;

@@ -1,7 +1,7 @@
 package dev.skein.manager.rpc;
 
 import com.google.errorprone.annotations.FormatMethod;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.UserRole;
 import io.grpc.Status;

@@ -6,7 +6,7 @@ import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.AnonymousVolumes;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.StackRevisionOrBuilder;
 import dev.skein.proto.v1.VolumeClaim;

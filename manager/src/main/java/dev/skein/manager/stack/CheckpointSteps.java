@@ -1,11 +1,11 @@
 package dev.skein.manager.stack;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.StackRevision;
 import dev.skein.proto.v1.StackRevisionOrBuilder;
 import dev.skein.proto.v1.VolumeJob;

@@ -1,8 +1,8 @@
 package dev.skein.manager.stack;
 
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.FileReference;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.task.FileReference;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;

@@ -1,12 +1,12 @@
 package dev.skein.manager.stack;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.query.Convergence;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.UpdateStates;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceConvergence;

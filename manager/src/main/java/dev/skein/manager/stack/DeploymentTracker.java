@@ -6,13 +6,13 @@ import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_STARTING;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_VERIFYING;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
 
+import dev.skein.common.time.GoDuration;
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Defaults;
-import dev.skein.model.GoDuration;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.Service;

@@ -2,6 +2,7 @@ package dev.skein.manager.stack;
 
 import static dev.skein.proto.v1.StackAction.STACK_ACTION_UPDATE;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.ObjectLookup;
@@ -9,8 +10,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.stack.StackAdmission.Decision;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DeploymentMark;

@@ -2,11 +2,11 @@ package dev.skein.manager.stack;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.text.Quantity;
+import dev.skein.common.text.UserText;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Quantity;
-import dev.skein.model.RouteText;
-import dev.skein.model.Routes;
-import dev.skein.model.UserText;
+import dev.skein.model.route.RouteText;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EditServiceRequest;
 import dev.skein.proto.v1.Route;

@@ -1,6 +1,7 @@
 package dev.skein.manager.stack;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.common.time.Times;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.image.admission.ImageAdmission;
 import dev.skein.manager.image.state.ImageReferences;
@@ -8,10 +9,9 @@ import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Wakeup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.ImageName;
-import dev.skein.model.Principals;
-import dev.skein.model.TaskImages;
-import dev.skein.model.Times;
+import dev.skein.model.access.Principals;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.task.TaskImages;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DeployStackRequest;

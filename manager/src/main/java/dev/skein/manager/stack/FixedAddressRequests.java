@@ -1,10 +1,10 @@
 package dev.skein.manager.stack;
 
+import dev.skein.common.text.LetterCase;
 import dev.skein.manager.network.FixedAddresses;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Lans;
-import dev.skein.model.LetterCase;
+import dev.skein.model.network.Lans;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachmentConfig;

@@ -2,12 +2,12 @@ package dev.skein.manager.stack;
 
 import static dev.skein.manager.rpc.Rejection.precondition;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackRevision;

@@ -2,6 +2,9 @@ package dev.skein.manager.stack;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.text.UserText;
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.node.NodeNames;
@@ -12,11 +15,8 @@ import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.volume.plan.CheckpointRules;
-import dev.skein.model.ImageName;
-import dev.skein.model.LetterCase;
-import dev.skein.model.Principals;
-import dev.skein.model.Times;
-import dev.skein.model.UserText;
+import dev.skein.model.access.Principals;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;

@@ -1,7 +1,7 @@
 package dev.skein.manager.stack;
 
+import dev.skein.common.text.UserText;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.UserText;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.Set;

@@ -1,11 +1,11 @@
 package dev.skein.manager.stack;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.Feature;

@@ -1,5 +1,6 @@
 package dev.skein.manager.stack;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.mutation.AdmissionResult;
@@ -15,13 +16,12 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.NodePaths;
-import dev.skein.model.NodeStates;
-import dev.skein.model.RuntimeKind;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
-import dev.skein.model.Vms;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.RuntimeKind;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.Vms;
+import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.CreateServiceRequest;

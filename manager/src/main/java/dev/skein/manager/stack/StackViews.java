@@ -1,9 +1,9 @@
 package dev.skein.manager.stack;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;

@@ -2,8 +2,8 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeReferences;
-import dev.skein.model.AnonymousVolumes;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;

@@ -1,5 +1,6 @@
 package dev.skein.manager.stack;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
@@ -10,9 +11,8 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
-import dev.skein.model.Vms;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.Service;

@@ -2,7 +2,7 @@ package dev.skein.manager.upgrade;
 
 import com.google.protobuf.ByteString;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.ReleaseInfo;
+import dev.skein.model.cluster.ReleaseInfo;
 import dev.skein.proto.v1.PackageChunk;
 import java.io.IOException;
 import java.io.RandomAccessFile;

@@ -4,6 +4,7 @@ import static dev.skein.proto.v1.UpgradeState.UPGRADE_STATE_PREPARING;
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_DONE;
 
 import com.google.protobuf.Empty;
+import dev.skein.common.time.Times;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.control.ControlService;
 import dev.skein.manager.leader.LeaderRoutine;
@@ -17,7 +18,6 @@ import dev.skein.manager.upgrade.admission.ChangeReboot;
 import dev.skein.manager.upgrade.admission.UpgradeAdmission;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.upgrade.state.Upgrades;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.NodeUpgradesGrpc;
 import dev.skein.proto.v1.PackageChunk;

@@ -15,11 +15,11 @@ import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_KEEPING;
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_REVERTING;
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_WAITING;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.upgrade.state.Upgrades;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Upgrade;
 import dev.skein.proto.v1.UpgradeReport;

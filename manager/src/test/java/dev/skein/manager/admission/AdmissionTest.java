@@ -16,7 +16,7 @@ import com.google.protobuf.Duration;
 import com.google.protobuf.UnknownFieldSet;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.RouteText;
+import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.Endpoint;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.capacity.admission.RearrangeAdmission;
 import dev.skein.manager.plan.World;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Consolidation;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.state.ChangeSets;

@@ -3,7 +3,7 @@ package dev.skein.manager.admission;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.NodeRole;
 import io.grpc.Status;

@@ -3,7 +3,7 @@ package dev.skein.manager.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
 import dev.skein.state.ChangeSets;

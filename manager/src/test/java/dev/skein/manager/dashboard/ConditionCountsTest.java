@@ -13,10 +13,10 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.service.query.ServiceExplanation;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.DrainPreview.Step;
 import dev.skein.proto.v1.FieldChange;

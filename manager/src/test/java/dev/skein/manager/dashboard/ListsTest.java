@@ -15,7 +15,7 @@ import com.google.protobuf.Message;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.stack.StackViews;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeStats;

@@ -5,7 +5,7 @@ import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.Overview;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.ServiceView;

@@ -9,6 +9,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.floating.query.FloatingProblems;
 import dev.skein.manager.floating.state.ClusterFloating;
@@ -19,8 +20,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.FloatingSettings;

@@ -3,13 +3,13 @@ package dev.skein.manager.plan;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.loop.ControlCore;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.TaskChangeRules;
-import dev.skein.model.Mode;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.service.Mode;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;

@@ -4,11 +4,11 @@ import static dev.skein.manager.plan.World.replicated;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStats;

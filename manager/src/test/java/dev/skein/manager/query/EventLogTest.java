@@ -4,9 +4,9 @@ import static dev.skein.manager.admission.Specs.worker;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.EventsRequest;

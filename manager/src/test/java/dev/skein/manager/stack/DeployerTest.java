@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
+import dev.skein.common.text.LetterCase;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.admission.Admission;
@@ -15,7 +16,6 @@ import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.LetterCase;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.CreateObjectRequest;

@@ -7,14 +7,14 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.AnonymousVolumes;
-import dev.skein.model.ImageName;
-import dev.skein.model.Times;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Image;

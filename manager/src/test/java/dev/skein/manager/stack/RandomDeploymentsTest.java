@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.RouteText;
-import dev.skein.model.Times;
+import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;

@@ -9,11 +9,11 @@ import static java.time.Duration.ofSeconds;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.dashboard.ViewFixture;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.route.query.RouteProblems;
-import dev.skein.model.RouteText;
-import dev.skein.model.Times;
+import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.NodeDescription;

@@ -12,7 +12,7 @@ import dev.skein.manager.member.ca.InternalRouteCa;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.RouteText;
+import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateServiceRequest;

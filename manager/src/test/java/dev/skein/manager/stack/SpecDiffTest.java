@@ -3,8 +3,8 @@ package dev.skein.manager.stack;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.admission.Specs;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.ServiceSpec;

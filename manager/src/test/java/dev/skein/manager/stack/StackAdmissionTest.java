@@ -13,7 +13,7 @@ import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.image.state.ServiceImages;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.FieldChange;
 import dev.skein.proto.v1.MountType;

@@ -11,14 +11,14 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;

@@ -14,10 +14,10 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.service.state.JobRuns;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveObjectRequest;

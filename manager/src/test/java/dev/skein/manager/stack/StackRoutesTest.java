@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.RouteText;
+import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.FieldChange;

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.ServiceExplanation;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.StackServiceState;
 import dev.skein.proto.v1.StopStartRequest;

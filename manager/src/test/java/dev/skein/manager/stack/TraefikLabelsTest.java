@@ -3,7 +3,7 @@ package dev.skein.manager.stack;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.RouteText;
+import dev.skein.model.route.RouteText;
 import java.util.List;
 import java.util.Random;
 import java.util.regex.Pattern;

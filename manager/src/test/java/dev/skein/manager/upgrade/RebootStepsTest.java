@@ -15,6 +15,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.ProblemFinder;
@@ -26,8 +27,7 @@ import dev.skein.manager.upgrade.admission.UpgradeAdmission;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.GlobalMode;
 import dev.skein.proto.v1.MountType;

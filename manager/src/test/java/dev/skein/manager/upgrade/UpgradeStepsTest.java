@@ -7,12 +7,12 @@ import static dev.skein.proto.v1.UpgradeStage.UPGRADE_STAGE_PREPARED;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.cluster.FeatureLevelPlanner;
 import dev.skein.manager.upgrade.state.Upgrades;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.Upgrade;
 import dev.skein.proto.v1.UpgradeReport;

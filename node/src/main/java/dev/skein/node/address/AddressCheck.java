@@ -1,6 +1,6 @@
 package dev.skein.node.address;
 
-import dev.skein.model.NumericAddress;
+import dev.skein.common.net.NumericAddress;
 import dev.skein.proto.v1.NodeRecord;
 import java.net.InetAddress;
 import java.util.List;

@@ -1,8 +1,8 @@
 package dev.skein.node.address;
 
 import dev.skein.api.http.ApiException;
-import dev.skein.model.Cidr;
-import dev.skein.model.Defaults;
+import dev.skein.common.net.Cidr;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.InitRequest;
 import java.util.ArrayList;

@@ -1,8 +1,8 @@
 package dev.skein.node.address;
 
 import dev.skein.api.http.ApiException;
-import dev.skein.model.Defaults;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
+import dev.skein.model.service.Defaults;
 import dev.skein.overlay.NodeAddress;
 import dev.skein.proto.v1.NodeRecord;
 import java.io.IOException;

@@ -1,11 +1,11 @@
 package dev.skein.node.api;
 
+import dev.skein.common.net.NumericAddress;
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.time.Times;
 import dev.skein.manager.member.ca.InternalRouteCa;
 import dev.skein.manager.member.ca.Pem;
 import dev.skein.manager.route.state.ApiPortSettings;
-import dev.skein.model.LetterCase;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.IssuedCertificate;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.state.ClusterState;

@@ -4,7 +4,7 @@ import dev.skein.api.ApiServer;
 import dev.skein.api.http.HttpServer;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.ClusterRoutes;
-import dev.skein.model.Routes;
+import dev.skein.model.route.Routes;
 import dev.skein.node.process.SystemClock;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.state.ClusterStore;

@@ -3,7 +3,7 @@ package dev.skein.node.backup;
 import dev.skein.host.file.BlobStore;
 import dev.skein.host.oci.Blob;
 import dev.skein.host.oci.PackedImage;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.StoredImages;

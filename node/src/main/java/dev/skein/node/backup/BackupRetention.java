@@ -1,7 +1,7 @@
 package dev.skein.node.backup;
 
+import dev.skein.common.text.LetterCase;
 import dev.skein.manager.backup.RepositoryWriter.Kind;
-import dev.skein.model.LetterCase;
 import dev.skein.worker.volume.restic.ClusterBackupSnapshots.SavedImage;
 import dev.skein.worker.volume.restic.ClusterBackupSnapshots.State;
 import java.util.ArrayList;

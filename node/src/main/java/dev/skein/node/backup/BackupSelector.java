@@ -1,8 +1,8 @@
 package dev.skein.node.backup;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.backup.RepositoryWriter.Kind;
 import dev.skein.manager.volume.state.BackupRepositories;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.RestoreSource;
 import dev.skein.state.ClusterState;
 import dev.skein.worker.volume.restic.ClusterBackupSnapshots.State;

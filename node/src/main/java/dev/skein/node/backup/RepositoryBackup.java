@@ -1,5 +1,6 @@
 package dev.skein.node.backup;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.file.FileTree;
 import dev.skein.manager.backup.BackupStateEditor;
 import dev.skein.manager.backup.RepositoryWriter.Kind;
@@ -7,8 +8,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.RepositoryCredentials;
-import dev.skein.model.Defaults;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.process.SystemClock;
 import dev.skein.state.ClusterBackup;

@@ -1,12 +1,12 @@
 package dev.skein.node.backup;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.file.BlobStore;
 import dev.skein.manager.backup.BackupStateEditor;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.backup.BackupCoverage;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.RepositoryCredentials;
-import dev.skein.model.Times;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.process.SystemClock;
 import dev.skein.proto.v1.BackupContents;

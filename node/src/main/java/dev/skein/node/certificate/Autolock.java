@@ -1,7 +1,7 @@
 package dev.skein.node.certificate;
 
 import dev.skein.api.http.ApiException;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.node.process.SystemClock;
 import dev.skein.state.seal.SealException;

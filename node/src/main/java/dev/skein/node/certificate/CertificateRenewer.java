@@ -1,6 +1,6 @@
 package dev.skein.node.certificate;
 
-import dev.skein.model.Backoff;
+import dev.skein.common.time.Backoff;
 import dev.skein.node.identity.CertificateEnrolment;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.node.identity.NodeIdentity;

@@ -1,8 +1,8 @@
 package dev.skein.node.directory;
 
 import com.google.protobuf.TextFormat;
+import dev.skein.common.file.DurableFile;
 import dev.skein.host.file.FileTree;
-import dev.skein.model.DurableFile;
 import dev.skein.node.identity.IdentityStore;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;

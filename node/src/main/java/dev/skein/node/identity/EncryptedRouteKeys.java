@@ -1,7 +1,7 @@
 package dev.skein.node.identity;
 
+import dev.skein.common.file.DurableFile;
 import dev.skein.host.file.FileTree;
-import dev.skein.model.DurableFile;
 import dev.skein.state.seal.DataKeyFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;

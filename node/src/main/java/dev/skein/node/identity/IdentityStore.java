@@ -1,7 +1,7 @@
 package dev.skein.node.identity;
 
+import dev.skein.common.file.DurableFile;
 import dev.skein.manager.member.ca.Pem;
-import dev.skein.model.DurableFile;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.seal.BoringSsl;
 import dev.skein.state.seal.Keyring;

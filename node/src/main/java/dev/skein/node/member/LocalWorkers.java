@@ -1,7 +1,7 @@
 package dev.skein.node.member;
 
-import dev.skein.model.NumericAddress;
-import dev.skein.model.RouteCheck;
+import dev.skein.common.net.NumericAddress;
+import dev.skein.model.route.RouteCheck;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.process.DaemonOptions;
 import dev.skein.node.process.OpenFiles;

@@ -2,7 +2,7 @@ package dev.skein.node.member;
 
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.rpc.ManagerChannels;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.directory.MembershipRecord;
 import dev.skein.node.process.SystemClock;

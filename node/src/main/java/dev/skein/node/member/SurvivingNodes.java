@@ -1,10 +1,10 @@
 package dev.skein.node.member;
 
 import dev.skein.api.http.ApiException;
+import dev.skein.common.file.DurableFile;
 import dev.skein.manager.backup.BackupDirectory;
 import dev.skein.manager.member.CertificateAuthorityService;
 import dev.skein.manager.rpc.ManagerChannels;
-import dev.skein.model.DurableFile;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.identity.CertificateEnrolment;

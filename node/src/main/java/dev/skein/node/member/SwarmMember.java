@@ -4,7 +4,7 @@ import dev.skein.host.file.BlobStore;
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.backup.RepositoryWriter;
 import dev.skein.manager.rpc.ManagerChannels;
-import dev.skein.model.AuditLog;
+import dev.skein.model.access.AuditLog;
 import dev.skein.node.address.AddressWatch;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.backup.BackupBlobSources;

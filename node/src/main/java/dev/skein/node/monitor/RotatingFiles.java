@@ -1,7 +1,7 @@
 package dev.skein.node.monitor;
 
+import dev.skein.common.file.DurableFile;
 import dev.skein.host.file.FileTree;
-import dev.skein.model.DurableFile;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;

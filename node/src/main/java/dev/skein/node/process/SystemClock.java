@@ -1,6 +1,6 @@
 package dev.skein.node.process;
 
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import java.time.InstantSource;
 import java.util.function.LongSupplier;
 

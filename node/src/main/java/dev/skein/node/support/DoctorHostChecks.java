@@ -8,9 +8,9 @@ import static dev.skein.node.support.Findings.warning;
 
 import com.sun.management.UnixOperatingSystemMXBean;
 import dev.skein.host.file.DiskSpace;
-import dev.skein.model.Defaults;
-import dev.skein.model.RuntimeKind;
-import dev.skein.model.Tunnels;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.RuntimeKind;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.overlay.wiring.KernelSupport;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.Capability;

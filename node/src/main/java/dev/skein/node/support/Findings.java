@@ -1,6 +1,6 @@
 package dev.skein.node.support;
 
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.Diagnosis.Severity;
 import io.grpc.Status;

@@ -1,9 +1,9 @@
 package dev.skein.node.support;
 
 import com.google.protobuf.Empty;
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.ManagerChannels;
-import dev.skein.model.ClockSkew;
-import dev.skein.model.Times;
+import dev.skein.model.node.ClockSkew;
 import dev.skein.node.identity.NodeTls;
 import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.Pong;

@@ -6,7 +6,7 @@ import static dev.skein.node.support.Findings.skipped;
 import static dev.skein.node.support.Findings.warning;
 
 import dev.skein.manager.plan.RecordedWait;
-import dev.skein.model.ClockSkew;
+import dev.skein.model.node.ClockSkew;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.LocalNodeInfo;
 import java.time.Duration;

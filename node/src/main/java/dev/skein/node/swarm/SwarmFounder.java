@@ -1,6 +1,7 @@
 package dev.skein.node.swarm;
 
 import dev.skein.api.http.ApiException;
+import dev.skein.common.time.Times;
 import dev.skein.manager.Bootstrap;
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.admission.Admission;
@@ -9,9 +10,8 @@ import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.manager.tunnel.admission.TunnelRules;
-import dev.skein.model.Defaults;
-import dev.skein.model.Times;
-import dev.skein.model.Tunnels;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.node.address.DataPathRules;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.certificate.SelfIssuer;

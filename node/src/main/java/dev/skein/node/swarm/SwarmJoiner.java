@@ -3,10 +3,10 @@ package dev.skein.node.swarm;
 import static java.util.Objects.requireNonNull;
 
 import dev.skein.api.http.ApiException;
+import dev.skein.common.text.UserText;
 import dev.skein.manager.member.ca.JoinToken;
-import dev.skein.model.Defaults;
-import dev.skein.model.Tunnels;
-import dev.skein.model.UserText;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.node.address.DataPathRules;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.directory.DaemonFiles;

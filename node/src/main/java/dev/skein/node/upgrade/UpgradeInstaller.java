@@ -13,11 +13,11 @@ import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_UNSPECIFIED
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_WAITING;
 
 import com.google.protobuf.ByteString;
+import dev.skein.common.crypto.Sha256;
+import dev.skein.common.file.DurableFile;
 import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Subprocess;
-import dev.skein.model.DurableFile;
-import dev.skein.model.ReleaseInfo;
-import dev.skein.model.Sha256;
+import dev.skein.model.cluster.ReleaseInfo;
 import dev.skein.proto.v1.NodeUpgradesGrpc;
 import dev.skein.proto.v1.PackageChunk;
 import dev.skein.proto.v1.UpgradeOrder;

@@ -3,7 +3,7 @@ package dev.skein.node.api;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.member.ca.InternalRouteCa;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.InMemoryStore;

@@ -7,7 +7,7 @@ import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.IssueCertificateRequest;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.Principal;

@@ -3,7 +3,7 @@ package dev.skein.node.identity;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import dev.skein.node.identity.TransferLab.Member;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.HolderState;

@@ -7,8 +7,8 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.process.Polling;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.RetiredVolume;
 import dev.skein.proto.v1.StandbyConfig;

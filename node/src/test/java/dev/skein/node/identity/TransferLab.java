@@ -1,5 +1,6 @@
 package dev.skein.node.identity;
 
+import dev.skein.common.crypto.Sha256;
 import dev.skein.host.file.BlobStore;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.MutationExecutor;
@@ -8,9 +9,8 @@ import dev.skein.manager.image.transfer.TransferService;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.ImageName;
-import dev.skein.model.Sha256;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;

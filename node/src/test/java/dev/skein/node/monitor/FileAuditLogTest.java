@@ -2,7 +2,7 @@ package dev.skein.node.monitor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditRecord;

@@ -2,10 +2,10 @@ package dev.skein.node.support;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.ClockSkew;
-import dev.skein.model.Times;
+import dev.skein.model.node.ClockSkew;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Diagnosis.Finding;

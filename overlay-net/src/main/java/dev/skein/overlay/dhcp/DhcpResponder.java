@@ -2,8 +2,8 @@ package dev.skein.overlay.dhcp;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.skein.model.Cidr;
-import dev.skein.model.Networks;
+import dev.skein.common.net.Cidr;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.Guest;
 import dev.skein.proto.v1.GuestCard;
 import java.io.ByteArrayOutputStream;

@@ -1,7 +1,7 @@
 package dev.skein.overlay.dns;
 
-import dev.skein.model.NumericAddress;
-import dev.skein.model.Ports;
+import dev.skein.common.net.NumericAddress;
+import dev.skein.model.network.Ports;
 import dev.skein.overlay.table.Overlay;
 import dev.skein.proto.v1.NetworkEndpoint;
 import dev.skein.proto.v1.NetworkService;

@@ -1,6 +1,6 @@
 package dev.skein.overlay.dns;
 
-import dev.skein.model.NumericAddress;
+import dev.skein.common.net.NumericAddress;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,8 +1,8 @@
 package dev.skein.overlay.dns;
 
+import dev.skein.common.net.NumericAddress;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Netlink;
-import dev.skein.model.NumericAddress;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.DatagramPacket;

@@ -1,7 +1,7 @@
 package dev.skein.overlay.table;
 
-import dev.skein.model.LetterCase;
-import dev.skein.model.Networks;
+import dev.skein.common.text.LetterCase;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkDelta;
 import dev.skein.proto.v1.NetworkEndpoint;

@@ -1,11 +1,11 @@
 package dev.skein.overlay.tunnel;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import dev.skein.common.file.DurableFile;
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.NetworkChanges;
-import dev.skein.model.DurableFile;
-import dev.skein.model.Tunnels;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.wiring.NetworkErrors;

@@ -1,7 +1,7 @@
 package dev.skein.overlay.tunnel;
 
 import dev.skein.host.net.Namespace;
-import dev.skein.model.Tunnels;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.overlay.wiring.IpArguments;
 import dev.skein.overlay.wiring.KernelSupport;
 import java.io.IOException;

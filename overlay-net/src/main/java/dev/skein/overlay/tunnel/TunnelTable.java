@@ -1,6 +1,6 @@
 package dev.skein.overlay.tunnel;
 
-import dev.skein.model.NumericAddress;
+import dev.skein.common.net.NumericAddress;
 import dev.skein.proto.v1.TunnelPeer;
 import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.proto.v1.TunnelUpdate;

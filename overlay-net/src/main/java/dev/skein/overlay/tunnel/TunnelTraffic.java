@@ -5,7 +5,7 @@ import static dev.skein.overlay.wiring.IpArguments.set;
 
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.NftRule;
-import dev.skein.model.Ports;
+import dev.skein.model.network.Ports;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.tunnel.TunnelRoutes.Rule;
 import dev.skein.overlay.wiring.StaticNftTable.Chain;

@@ -1,8 +1,8 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.common.net.NumericAddress;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.Networks;
-import dev.skein.model.NumericAddress;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.table.Overlay;
 import java.io.IOException;
 import java.util.HashSet;

@@ -1,9 +1,9 @@
 package dev.skein.overlay.wiring;
 
-import dev.skein.model.Cidr;
-import dev.skein.model.Lans;
-import dev.skein.model.Networks;
-import dev.skein.model.Vms;
+import dev.skein.common.net.Cidr;
+import dev.skein.model.network.Lans;
+import dev.skein.model.network.Networks;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Guest;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.IpamConfig;

@@ -1,6 +1,6 @@
 package dev.skein.overlay.wiring;
 
-import dev.skein.model.Networks;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.dns.NameServer;
 import dev.skein.overlay.wiring.StaticNftTable.Chain;
 import dev.skein.proto.v1.Guest;

@@ -1,7 +1,7 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.common.net.NumericAddress;
 import dev.skein.host.net.NftRule;
-import dev.skein.model.NumericAddress;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.wiring.StaticNftTable.Chain;
 import dev.skein.proto.v1.PublishMode;

@@ -2,8 +2,8 @@ package dev.skein.overlay.wiring;
 
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Programs;
-import dev.skein.model.Networks;
-import dev.skein.model.Tunnels;
+import dev.skein.model.network.Networks;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.proto.v1.Capability;
 import java.io.IOException;
 import java.net.InetAddress;

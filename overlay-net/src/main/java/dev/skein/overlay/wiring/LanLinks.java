@@ -1,10 +1,10 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.common.net.Cidr;
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Netlink;
-import dev.skein.model.Cidr;
-import dev.skein.model.Lans;
+import dev.skein.model.network.Lans;
 import dev.skein.overlay.wiring.StaticNftTable.Chain;
 import dev.skein.proto.v1.Guest.Stage;
 import dev.skein.proto.v1.GuestCard;

@@ -1,11 +1,11 @@
 package dev.skein.overlay.wiring;
 
 import com.google.protobuf.Message;
+import dev.skein.common.file.AtomicFile;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Netlink;
 import dev.skein.host.net.NftChains;
-import dev.skein.model.AtomicFile;
-import dev.skein.model.Lans;
+import dev.skein.model.network.Lans;
 import dev.skein.overlay.dhcp.DhcpServer;
 import dev.skein.overlay.dns.NameServer;
 import dev.skein.overlay.dns.UpstreamDns;

@@ -1,9 +1,9 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.common.net.Cidr;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Netlink;
-import dev.skein.model.Cidr;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.table.Overlay;
 import dev.skein.proto.v1.Guest.Stage;

@@ -3,12 +3,12 @@ package dev.skein.overlay.wiring;
 import static dev.skein.host.net.NftRule.ANY;
 import static dev.skein.host.net.NftRule.UDP;
 
+import dev.skein.common.net.Cidr;
+import dev.skein.common.net.NumericAddress;
 import dev.skein.host.net.Netlink;
 import dev.skein.host.net.NftBatch.Hook;
 import dev.skein.host.net.NftChains.Chain;
 import dev.skein.host.net.NftRule;
-import dev.skein.model.Cidr;
-import dev.skein.model.NumericAddress;
 import dev.skein.proto.v1.SandboxRecord;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -3,7 +3,7 @@ package dev.skein.overlay.wiring;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Netlink;
 import dev.skein.host.net.NetworkChanges;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.SandboxRecord.Link;

@@ -1,7 +1,7 @@
 package dev.skein.overlay.wiring;
 
 import dev.skein.host.net.Namespace;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.Network;
 import java.io.IOException;
 import java.net.Inet4Address;

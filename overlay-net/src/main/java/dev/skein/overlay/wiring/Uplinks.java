@@ -1,11 +1,11 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.common.net.Cidr;
+import dev.skein.common.net.NumericAddress;
 import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.Netlink;
 import dev.skein.host.net.NetworkChanges;
-import dev.skein.model.Cidr;
-import dev.skein.model.Networks;
-import dev.skein.model.NumericAddress;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.SandboxRecord;
 import java.io.IOException;
 import java.util.Collection;

@@ -1,8 +1,8 @@
 package dev.skein.overlay.wiring;
 
 import com.google.protobuf.ByteString;
+import dev.skein.common.net.NumericAddress;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.NumericAddress;
 import dev.skein.overlay.table.NetworkTable;
 import java.io.IOException;
 import java.net.Inet4Address;

@@ -1,6 +1,6 @@
 package dev.skein.state.ratis;
 
-import dev.skein.model.DurableFile;
+import dev.skein.common.file.DurableFile;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;

@@ -2,7 +2,7 @@ package dev.skein.state.ratis;
 
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ChangeSets;

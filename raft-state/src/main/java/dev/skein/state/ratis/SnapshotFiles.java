@@ -1,6 +1,6 @@
 package dev.skein.state.ratis;
 
-import dev.skein.model.DurableFile;
+import dev.skein.common.file.DurableFile;
 import dev.skein.state.ReplicatedStateMachine;
 import dev.skein.state.StateSnapshot;
 import dev.skein.state.seal.SealException;

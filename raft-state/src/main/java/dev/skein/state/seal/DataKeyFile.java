@@ -1,6 +1,6 @@
 package dev.skein.state.seal;
 
-import dev.skein.model.DurableFile;
+import dev.skein.common.file.DurableFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

@@ -1,6 +1,6 @@
 package dev.skein.state.seal;
 
-import dev.skein.model.TextFile;
+import dev.skein.common.file.TextFile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

@@ -1,6 +1,6 @@
 package dev.skein.state.seal;
 
-import dev.skein.model.Sha256;
+import dev.skein.common.crypto.Sha256;
 import java.security.SecureRandom;
 import java.util.Base64;
 import java.util.Map;

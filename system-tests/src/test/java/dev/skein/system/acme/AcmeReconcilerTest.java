@@ -5,10 +5,10 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
+import dev.skein.common.time.Times;
 import dev.skein.manager.member.ca.Pem;
 import dev.skein.manager.route.acme.AcmeReconciler;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Cluster;

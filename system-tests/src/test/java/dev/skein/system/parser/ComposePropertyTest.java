@@ -13,7 +13,7 @@ import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ComposeOptions;
 import dev.skein.cli.compose.read.ProjectPrinter;
-import dev.skein.model.TextFile;
+import dev.skein.common.file.TextFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

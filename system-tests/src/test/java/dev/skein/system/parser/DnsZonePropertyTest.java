@@ -8,7 +8,7 @@ import static dev.skein.system.parser.Texts.word;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import dev.skein.model.DnsZone;
+import dev.skein.model.route.DnsZone;
 import java.net.URI;
 import java.util.List;
 import java.util.stream.Stream;

@@ -8,7 +8,7 @@ import static dev.skein.system.parser.Texts.stretch;
 import static dev.skein.system.parser.Texts.word;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.GoDuration;
+import dev.skein.common.time.GoDuration;
 import net.jqwik.api.Arbitrary;
 import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;

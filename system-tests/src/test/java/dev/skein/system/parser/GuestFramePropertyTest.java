@@ -5,7 +5,7 @@ import static dev.skein.system.parser.Texts.any;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.NumericAddress;
+import dev.skein.common.net.NumericAddress;
 import dev.skein.proto.v1.CardReport;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.worker.vm.watch.BootMessages;

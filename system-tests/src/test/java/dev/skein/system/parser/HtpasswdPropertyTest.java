@@ -11,7 +11,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import dev.skein.model.Htpasswd;
+import dev.skein.common.crypto.Htpasswd;
 import java.util.List;
 import java.util.Map;
 import net.jqwik.api.Arbitrary;

@@ -8,7 +8,7 @@ import static dev.skein.system.parser.Texts.several;
 import static dev.skein.system.parser.Texts.word;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import net.jqwik.api.Arbitrary;
 
 class ImageNamePropertyTest extends ParserProperties {

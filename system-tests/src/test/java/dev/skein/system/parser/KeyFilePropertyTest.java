@@ -2,7 +2,7 @@ package dev.skein.system.parser;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.PemKeyReader;
+import dev.skein.common.crypto.PemKeyReader;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.math.BigInteger;

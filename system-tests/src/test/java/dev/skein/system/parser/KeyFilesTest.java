@@ -3,7 +3,7 @@ package dev.skein.system.parser;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.model.PemKeyReader;
+import dev.skein.common.crypto.PemKeyReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;

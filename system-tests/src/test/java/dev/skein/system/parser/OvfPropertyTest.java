@@ -9,7 +9,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.cli.vm.OvfDescriptor;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import net.jqwik.api.Arbitrary;
 
 class OvfPropertyTest extends ParserProperties {

@@ -10,8 +10,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.RepositoryCheck;
-import dev.skein.model.RepositoryLocation;
+import dev.skein.model.volume.RepositoryCheck;
+import dev.skein.model.volume.RepositoryLocation;
 import java.util.List;
 import java.util.Map;
 import net.jqwik.api.Arbitrary;

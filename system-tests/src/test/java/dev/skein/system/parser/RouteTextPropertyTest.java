@@ -7,7 +7,7 @@ import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import dev.skein.model.RouteText;
+import dev.skein.model.route.RouteText;
 import java.util.List;
 import java.util.Map;
 import net.jqwik.api.Arbitraries;

@@ -5,7 +5,7 @@ import static dev.skein.system.parser.Texts.several;
 import static dev.skein.system.parser.Texts.word;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.SeedManifests;
+import dev.skein.model.stack.SeedManifests;
 import dev.skein.proto.v1.SeedManifest;
 import java.io.IOException;
 import net.jqwik.api.Arbitrary;

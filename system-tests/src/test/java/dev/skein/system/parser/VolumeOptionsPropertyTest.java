@@ -6,7 +6,7 @@ import static dev.skein.system.parser.Texts.several;
 import static dev.skein.system.parser.Texts.word;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.Mounts;
+import dev.skein.model.volume.Mounts;
 import java.util.List;
 import java.util.Map;
 import net.jqwik.api.Arbitrary;

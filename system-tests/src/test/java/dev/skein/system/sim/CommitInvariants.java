@@ -1,17 +1,17 @@
 package dev.skein.system.sim;
 
 import com.google.errorprone.annotations.FormatMethod;
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.schedule.HostPort;
 import dev.skein.manager.service.restart.RestartPlanner;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.Defaults;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Routes;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
-import dev.skein.model.Vms;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.route.Routes;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;

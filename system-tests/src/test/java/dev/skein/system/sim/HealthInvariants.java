@@ -2,11 +2,11 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.Slot;
-import dev.skein.model.Defaults;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;

@@ -12,12 +12,12 @@ import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.service.reconcile.CronJobPlanner;
 import dev.skein.manager.service.reconcile.ReconcilePlanner;
 import dev.skein.manager.service.restart.EvictPlanner;
+import dev.skein.manager.service.restart.LostTaskPlanner;
 import dev.skein.manager.service.restart.RestartPlanner;
-import dev.skein.manager.service.restart.StandbyPlanner;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.update.UpdatePlanner;
-import dev.skein.model.NodeStates;
-import dev.skein.model.TaskStates;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ScheduleConcurrency;
 import dev.skein.proto.v1.Service;
@@ -146,7 +146,7 @@ enum Mutation {
 
   AN_EPHEMERAL_NODE_IS_REMOVED_WHILE_IT_IS_THERE(ReapPlanner.class, adding(Mutation::removing)),
 
-  A_LOST_TASK_NEVER_GOES_ON(StandbyPlanner.class, without(_ -> true)),
+  A_LOST_TASK_NEVER_GOES_ON(LostTaskPlanner.class, without(_ -> true)),
 
   A_RUNNING_TASK_IS_REAPED(ReapPlanner.class, adding(Mutation::reapingStopped)),
 

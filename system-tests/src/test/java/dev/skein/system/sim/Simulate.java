@@ -1,6 +1,6 @@
 package dev.skein.system.sim;
 
-import dev.skein.model.RealTime;
+import dev.skein.common.time.RealTime;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintStream;

@@ -1,6 +1,6 @@
 package dev.skein.system.sim;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.DiscreteGenericResource;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.NamedGenericResource;

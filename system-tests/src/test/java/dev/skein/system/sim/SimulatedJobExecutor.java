@@ -3,7 +3,7 @@ package dev.skein.system.sim;
 import static dev.skein.system.sim.CommitInvariants.require;
 
 import dev.skein.manager.vm.state.Migrations;
-import dev.skein.model.StandbySettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;

@@ -2,7 +2,7 @@ package dev.skein.system.sim;
 
 import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_WAIT;
 
-import dev.skein.model.StandbySettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.RenewalRequest;

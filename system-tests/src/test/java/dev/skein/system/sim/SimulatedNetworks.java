@@ -3,7 +3,7 @@ package dev.skein.system.sim;
 import dev.skein.manager.mutation.Mutation.CreateObject;
 import dev.skein.manager.mutation.Mutation.RemoveObject;
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.ObjectKind;

@@ -2,8 +2,8 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.system.sim.SimulatedDisk.Copy;

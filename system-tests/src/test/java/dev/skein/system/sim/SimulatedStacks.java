@@ -1,12 +1,12 @@
 package dev.skein.system.sim;
 
 import com.google.protobuf.ByteString;
+import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.Mutation.RemoveService;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.StackAdmission;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.DeployStackRequest;

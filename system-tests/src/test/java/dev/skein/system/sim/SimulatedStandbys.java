@@ -1,5 +1,6 @@
 package dev.skein.system.sim;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.admission.StandbyRules;
 import dev.skein.manager.volume.plan.FailoverRules;
@@ -7,9 +8,8 @@ import dev.skein.manager.volume.plan.VolumeJobRules;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;

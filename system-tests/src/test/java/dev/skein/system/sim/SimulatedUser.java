@@ -1,11 +1,11 @@
 package dev.skein.system.sim;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.capacity.admission.RearrangeAdmission;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.TaskChangeRules;
-import dev.skein.model.Defaults;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.GlobalJob;

@@ -1,8 +1,8 @@
 package dev.skein.system.sim;
 
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Heartbeat;

@@ -2,15 +2,15 @@ package dev.skein.system.sim;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Defaults;
-import dev.skein.model.FileReference;
-import dev.skein.model.LabelRoutes;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.route.LabelRoutes;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.FileReference;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;

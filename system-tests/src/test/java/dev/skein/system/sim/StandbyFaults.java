@@ -1,7 +1,7 @@
 package dev.skein.system.sim;
 
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.StandbySettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.worker.volume.job.JobStep;
 import java.time.Duration;

@@ -3,9 +3,9 @@ package dev.skein.system.sim;
 import static dev.skein.system.sim.CommitInvariants.require;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.common.time.Times;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.state.Commit;

@@ -1,11 +1,11 @@
 package dev.skein.system.sim;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;

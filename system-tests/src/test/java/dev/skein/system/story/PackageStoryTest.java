@@ -2,7 +2,7 @@ package dev.skein.system.story;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.node.swarm.TaskLeftovers;
 import dev.skein.system.client.HttpLoad;
 import dev.skein.system.client.Tasks;

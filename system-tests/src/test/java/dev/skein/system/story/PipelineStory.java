@@ -2,7 +2,7 @@ package dev.skein.system.story;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.Sha256;
+import dev.skein.common.crypto.Sha256;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;

@@ -2,7 +2,7 @@ package dev.skein.system.story;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.AnonymousVolumes;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import dev.skein.testing.ReleaseOnly;

@@ -10,7 +10,7 @@ import com.google.gson.JsonObject;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.format.Json;
-import dev.skein.model.Sha256;
+import dev.skein.common.crypto.Sha256;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.StackServiceState;
 import dev.skein.proto.v1.StackStatus;

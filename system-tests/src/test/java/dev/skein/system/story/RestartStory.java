@@ -91,7 +91,7 @@ abstract class RestartStory {
 
   @Test
   @Order(3)
-  @ReleaseOnly(cheaper = {"StandbyPlannerTest", "SimulatedClusterTest"})
+  @ReleaseOnly(cheaper = {"LostTaskPlannerTest", "SimulatedClusterTest"})
   void aTaskWithoutAnotherPlaceGoesOnAfterItsNodeWasDown() throws Exception {
     cli().ok(words("service update --replicas-max-per-node 1 web"));
     var worker = CLUSTER.node("w1");

@@ -7,7 +7,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.format.Json;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Networks;
 import dev.skein.system.client.Docker;
 import dev.skein.system.client.DockerSwarm;
 import dev.skein.testcluster.Await;

@@ -1,7 +1,7 @@
 package dev.skein.worker.agent;
 
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.task.TaskStates;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;

@@ -1,8 +1,8 @@
 package dev.skein.worker.agent;
 
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
-import dev.skein.model.Vms;
+import dev.skein.common.time.Times;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.AssignedTask;

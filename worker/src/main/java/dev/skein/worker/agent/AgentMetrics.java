@@ -3,7 +3,7 @@ package dev.skein.worker.agent;
 import dev.skein.metrics.LabeledCounter;
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.worker.agent.task.WorkerTask;
 import java.util.HashMap;
 import java.util.Map;

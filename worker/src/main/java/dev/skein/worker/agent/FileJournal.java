@@ -1,10 +1,10 @@
 package dev.skein.worker.agent;
 
 import com.google.protobuf.Message;
+import dev.skein.common.file.DurableFile;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.Threads;
-import dev.skein.model.DurableFile;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;

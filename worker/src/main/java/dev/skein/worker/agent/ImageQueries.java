@@ -1,6 +1,6 @@
 package dev.skein.worker.agent;
 
-import dev.skein.model.RegistryAuths;
+import dev.skein.model.image.RegistryAuths;
 import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.ImageNames;
 import dev.skein.proto.v1.RegistryAuth;

@@ -1,7 +1,7 @@
 package dev.skein.worker.agent;
 
-import dev.skein.model.SharedNamespaces;
-import dev.skein.model.TaskStates;
+import dev.skein.model.service.SharedNamespaces;
+import dev.skein.model.task.TaskStates;
 import dev.skein.worker.agent.task.WorkerTask;
 import java.util.List;
 import java.util.Map;

@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.CodedOutputStream;
 import com.google.protobuf.UnknownFieldSet;
+import dev.skein.common.crypto.Sha256;
 import dev.skein.containerd.ProcessRequest;
 import dev.skein.containerd.WaitResponse;
-import dev.skein.model.Sha256;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;

@@ -3,11 +3,11 @@ package dev.skein.worker.engine;
 import static dev.skein.worker.engine.DockerRunOptions.require;
 import static java.util.Objects.requireNonNull;
 
+import dev.skein.common.net.Cidr;
+import dev.skein.common.time.Times;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.Quarantine;
-import dev.skein.model.Cidr;
-import dev.skein.model.Networks;
-import dev.skein.model.Times;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.EndpointAddresses;
 import dev.skein.proto.v1.EndpointSettings;

@@ -2,9 +2,9 @@ package dev.skein.worker.engine;
 
 import static dev.skein.worker.engine.DockerRunOptions.require;
 
-import dev.skein.model.Cidr;
-import dev.skein.model.Networks;
-import dev.skein.model.Subnet;
+import dev.skein.common.net.Cidr;
+import dev.skein.model.network.Networks;
+import dev.skein.model.network.Subnet;
 import dev.skein.proto.v1.EndpointAddresses;
 import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.Network;

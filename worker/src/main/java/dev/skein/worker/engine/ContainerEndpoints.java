@@ -3,8 +3,8 @@ package dev.skein.worker.engine;
 import static dev.skein.worker.engine.DockerRunOptions.require;
 import static java.util.Objects.requireNonNullElse;
 
-import dev.skein.model.Cidr;
-import dev.skein.model.Networks;
+import dev.skein.common.net.Cidr;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.overlay.wiring.Uplinks;

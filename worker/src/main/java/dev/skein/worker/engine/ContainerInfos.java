@@ -4,10 +4,10 @@ import static java.util.Objects.requireNonNullElse;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.Timestamp;
-import dev.skein.model.Mounts;
-import dev.skein.model.Networks;
-import dev.skein.model.Ports;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.network.Networks;
+import dev.skein.model.network.Ports;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerSpec;

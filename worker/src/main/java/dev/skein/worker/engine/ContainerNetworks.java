@@ -4,7 +4,7 @@ import static dev.skein.worker.engine.DockerRunOptions.require;
 import static java.util.Objects.requireNonNullElse;
 
 import dev.skein.host.process.Polling;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.proto.v1.AssignedTask;

@@ -1,10 +1,10 @@
 package dev.skein.worker.engine;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
-import dev.skein.model.Networks;
-import dev.skein.model.Times;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerProcesses;
 import dev.skein.proto.v1.ContainerStats;

@@ -3,7 +3,7 @@ package dev.skein.worker.engine;
 import static dev.skein.worker.engine.DockerRunOptions.require;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.model.TaskImages;
+import dev.skein.model.task.TaskImages;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;

@@ -1,15 +1,15 @@
 package dev.skein.worker.engine;
 
 import com.google.protobuf.ByteString;
+import dev.skein.common.net.NumericAddress;
+import dev.skein.common.time.Times;
 import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.process.Signal;
-import dev.skein.model.ContainerSettingRules;
-import dev.skein.model.Defaults;
-import dev.skein.model.Mounts;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.Ports;
-import dev.skein.model.SecurityOption;
-import dev.skein.model.Times;
+import dev.skein.model.container.ContainerSettingRules;
+import dev.skein.model.container.SecurityOption;
+import dev.skein.model.network.Ports;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerSpec;

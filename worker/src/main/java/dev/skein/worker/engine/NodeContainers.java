@@ -1,6 +1,6 @@
 package dev.skein.worker.engine;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NetworkSettings;

@@ -4,12 +4,12 @@ import static dev.skein.worker.engine.DockerRunOptions.require;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.Empty;
+import dev.skein.common.time.Times;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.ProcFs;
-import dev.skein.model.Defaults;
-import dev.skein.model.Networks;
-import dev.skein.model.Times;
+import dev.skein.model.network.Networks;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerState;
 import dev.skein.proto.v1.Health;

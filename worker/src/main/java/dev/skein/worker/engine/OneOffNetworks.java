@@ -2,7 +2,7 @@ package dev.skein.worker.engine;
 
 import static dev.skein.worker.engine.DockerRunOptions.require;
 
-import dev.skein.model.Networks;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.proto.v1.ContainerInfo;

@@ -2,7 +2,7 @@ package dev.skein.worker.engine;
 
 import static dev.skein.worker.engine.DockerRunOptions.require;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerState;
 import dev.skein.worker.runtime.RuntimeRejection;

@@ -2,7 +2,7 @@ package dev.skein.worker.engine;
 
 import static dev.skein.worker.engine.DockerRunOptions.require;
 
-import dev.skein.model.Backoff;
+import dev.skein.common.time.Backoff;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.HostConfig;
 import java.time.Duration;

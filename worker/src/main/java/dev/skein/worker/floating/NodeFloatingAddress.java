@@ -1,9 +1,9 @@
 package dev.skein.worker.floating;
 
+import dev.skein.common.file.DurableFile;
+import dev.skein.common.time.Times;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Netlink;
-import dev.skein.model.DurableFile;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.FloatingOrder;
 import dev.skein.proto.v1.NodeFloating;
 import java.io.IOException;

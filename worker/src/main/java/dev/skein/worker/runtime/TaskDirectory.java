@@ -2,10 +2,10 @@ package dev.skein.worker.runtime;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.common.file.AtomicFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.ProcessId;
-import dev.skein.model.AtomicFile;
 import dev.skein.worker.runtime.log.LogStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -3,7 +3,7 @@ package dev.skein.worker.runtime;
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecRun;
@@ -40,7 +40,7 @@ public interface TaskRuntime extends AutoCloseable {
   /// Brings the images of a task here, if the runtime has images. May take minutes. Fails soon when
   /// its thread is interrupted.
   ///
-  /// @param images as [dev.skein.model.TaskImages] lists them
+  /// @param images as [dev.skein.model.task.TaskImages] lists them
   /// @param progress receives progress messages now and then, on any thread
   Fetched fetch(String taskId, List<String> images, Consumer<String> progress) throws IOException;
 

@@ -3,7 +3,7 @@ package dev.skein.worker.runtime;
 import com.google.protobuf.ByteString;
 import dev.skein.host.cgroup.CgroupLimits;
 import dev.skein.host.process.Signal;
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashMap;

@@ -2,7 +2,7 @@ package dev.skein.worker.secret;
 
 import com.google.gson.JsonParser;
 import com.google.protobuf.ByteString;
-import dev.skein.model.FileReference;
+import dev.skein.model.task.FileReference;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Config;
 import dev.skein.template.Template;

@@ -1,7 +1,7 @@
 package dev.skein.worker.secret;
 
-import dev.skein.model.FileReference;
-import dev.skein.model.RuntimeKind.FileArrival;
+import dev.skein.model.service.RuntimeKind.FileArrival;
+import dev.skein.model.task.FileReference;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DispatcherMessage;

@@ -1,10 +1,10 @@
 package dev.skein.worker.stats;
 
 import com.google.protobuf.Empty;
+import dev.skein.common.time.Times;
 import dev.skein.host.file.DiskSpace;
-import dev.skein.model.ClockSkew;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.ClockSkew;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.NodeOutlook;
 import dev.skein.worker.runtime.TaskRuntime;

@@ -1,7 +1,7 @@
 package dev.skein.worker.transfer;
 
+import dev.skein.common.crypto.Sha256;
 import dev.skein.host.file.BlobStore;
-import dev.skein.model.Sha256;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.Peer;
 import dev.skein.worker.image.registry.ImageSource;

@@ -2,10 +2,10 @@ package dev.skein.worker.transfer;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.common.crypto.Sha256;
 import dev.skein.host.file.BlobStore;
 import dev.skein.host.file.BulkInputStream;
 import dev.skein.host.file.FileTree;
-import dev.skein.model.Sha256;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.BlobRequest;
 import java.io.IOException;

@@ -2,10 +2,10 @@ package dev.skein.worker.transfer;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.common.crypto.Sha256;
 import dev.skein.host.file.BlobStore;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.ImageName;
-import dev.skein.model.Sha256;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.AllowRequest;
 import dev.skein.proto.v1.Announcement;
 import dev.skein.proto.v1.Blob;

@@ -2,7 +2,7 @@ package dev.skein.worker.vm;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.worker.runtime.RuntimeRejection;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -1,9 +1,9 @@
 package dev.skein.worker.vm;
 
+import dev.skein.common.text.UserText;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.libc.Libc;
-import dev.skein.model.UserText;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.worker.runtime.RuntimeRejection;
 import java.io.IOException;
 import java.nio.file.Files;

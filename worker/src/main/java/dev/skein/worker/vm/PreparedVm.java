@@ -1,9 +1,9 @@
 package dev.skein.worker.vm;
 
 import dev.skein.host.process.Signal;
-import dev.skein.model.Discs;
-import dev.skein.model.ImageIdentity;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Discs;
+import dev.skein.model.vm.ImageIdentity;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.GuestCard;

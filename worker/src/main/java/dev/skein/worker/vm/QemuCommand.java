@@ -2,8 +2,8 @@ package dev.skein.worker.vm;
 
 import com.google.gson.JsonNull;
 import com.google.gson.JsonObject;
-import dev.skein.model.CardName;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.CardName;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.NetworkCard;

@@ -4,14 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.JsonNull;
 import com.google.gson.JsonObject;
+import dev.skein.common.text.UserText;
 import dev.skein.host.file.DiskSpace;
 import dev.skein.host.jvm.ClassResources;
 import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Programs;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.StallDetector;
-import dev.skein.model.UserText;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -2,8 +2,8 @@ package dev.skein.worker.vm;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import dev.skein.common.file.DurableFile;
 import dev.skein.host.process.Programs;
-import dev.skein.model.DurableFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

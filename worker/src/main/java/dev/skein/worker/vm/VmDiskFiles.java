@@ -3,11 +3,11 @@ package dev.skein.worker.vm;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
+import dev.skein.common.file.DurableFile;
+import dev.skein.common.text.UserText;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.file.UntrustedFile;
-import dev.skein.model.DurableFile;
-import dev.skein.model.UserText;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.VmSpec;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.volume.store.BaseImageRecord;

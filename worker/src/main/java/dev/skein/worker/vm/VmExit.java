@@ -2,7 +2,7 @@ package dev.skein.worker.vm;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.log.LogStream;

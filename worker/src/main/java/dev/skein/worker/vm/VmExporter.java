@@ -1,7 +1,7 @@
 package dev.skein.worker.vm;
 
 import dev.skein.host.file.FileTree;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.ExportedDisk;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.MountSpec;

@@ -1,7 +1,7 @@
 package dev.skein.worker.vm;
 
 import dev.skein.host.cgroup.CgroupFeature;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.VmSpec;
 import dev.skein.proto.v1.VmSupport;
 import dev.skein.worker.runtime.RuntimeRejection;

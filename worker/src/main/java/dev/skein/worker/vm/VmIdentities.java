@@ -2,11 +2,11 @@ package dev.skein.worker.vm;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.model.CardName;
-import dev.skein.model.ImageIdentity;
-import dev.skein.model.Networks;
-import dev.skein.model.Sha256;
-import dev.skein.model.Vms;
+import dev.skein.common.crypto.Sha256;
+import dev.skein.model.network.Networks;
+import dev.skein.model.vm.CardName;
+import dev.skein.model.vm.ImageIdentity;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Guest;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.VmCard;

@@ -2,9 +2,9 @@ package dev.skein.worker.vm;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.skein.host.file.UntrustedFile;
-import dev.skein.model.CardName;
-import dev.skein.model.ImageIdentity;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.CardName;
+import dev.skein.model.vm.ImageIdentity;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.VmIdentity;
 import dev.skein.worker.runtime.RuntimeRejection;

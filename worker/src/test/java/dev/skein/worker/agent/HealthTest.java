@@ -7,8 +7,8 @@ import static dev.skein.proto.v1.TaskState.TASK_STATE_SHUTDOWN;
 import static dev.skein.proto.v1.TaskState.TASK_STATE_STARTING;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.Defaults;
-import dev.skein.model.TaskStates;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.HealthState;

@@ -4,12 +4,12 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Duration;
+import dev.skein.common.time.Times;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.DispatcherService;
 import dev.skein.manager.session.log.LogBroker;
-import dev.skein.model.Principals;
-import dev.skein.model.Times;
+import dev.skein.model.access.Principals;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.overlay.TaskNetwork;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Timestamp;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
-import dev.skein.model.LogPositions;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
+import dev.skein.model.log.LogPositions;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Change;

@@ -4,7 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.process.Signal;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.worker.runtime.CommandResult;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;

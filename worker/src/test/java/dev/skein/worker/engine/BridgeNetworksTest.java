@@ -3,7 +3,7 @@ package dev.skein.worker.engine;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.model.Cidr;
+import dev.skein.common.net.Cidr;
 import dev.skein.proto.v1.EndpointAddresses;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkSettings;

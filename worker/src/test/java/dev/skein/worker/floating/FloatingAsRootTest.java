@@ -2,8 +2,8 @@ package dev.skein.worker.floating;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.FloatingOrder;
 import dev.skein.proto.v1.NodeFloating;
 import dev.skein.testing.ReleaseOnly;

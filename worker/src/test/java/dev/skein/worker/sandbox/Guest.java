@@ -1,6 +1,6 @@
 package dev.skein.worker.sandbox;
 
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package dev.skein.worker.sandbox;
 
 import com.google.gson.Gson;
-import dev.skein.model.Sha256;
+import dev.skein.common.crypto.Sha256;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.host.process.Programs;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.worker.runtime.RuntimeRejection;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -9,7 +9,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.protobuf.ByteString;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;

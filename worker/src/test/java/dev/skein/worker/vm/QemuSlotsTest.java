@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
 import dev.skein.host.process.Programs;
-import dev.skein.model.ImageIdentity;
+import dev.skein.model.vm.ImageIdentity;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.NetworkCard;

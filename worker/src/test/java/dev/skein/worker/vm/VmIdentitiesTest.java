@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.TextFormat;
-import dev.skein.model.ImageIdentity;
+import dev.skein.model.vm.ImageIdentity;
 import dev.skein.proto.v1.Guest;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.VmCard;

@@ -3,8 +3,8 @@ package dev.skein.worker.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.TextFormat;
-import dev.skein.model.TaskImages;
-import dev.skein.model.Vms;
+import dev.skein.model.task.TaskImages;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.proto.v1.VmSpec;

@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Programs;
-import dev.skein.model.Discs;
+import dev.skein.model.vm.Discs;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.VmIdentity;
 import dev.skein.testing.ReleaseOnly;

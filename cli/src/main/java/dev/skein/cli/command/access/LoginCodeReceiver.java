@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.cli.command.dashboard.DashboardCommand;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.model.ApiToken;
+import dev.skein.model.access.ApiToken;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;

@@ -18,7 +18,7 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import dev.skein.proto.v1.CreatedObject;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Share;

@@ -2,8 +2,8 @@ package dev.skein.cli.command.capacity;
 
 import dev.skein.cli.format.Csv;
 import dev.skein.cli.format.HumanUnits;
-import dev.skein.model.Quantity;
-import dev.skein.model.UserText;
+import dev.skein.common.text.Quantity;
+import dev.skein.common.text.UserText;
 import dev.skein.proto.v1.Amounts;
 import dev.skein.proto.v1.Resources;
 import java.math.BigDecimal;

@@ -13,7 +13,7 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.progress.ServiceProgress;
-import dev.skein.model.Quantity;
+import dev.skein.common.text.Quantity;
 import dev.skein.proto.v1.CapacityReport;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceCapacity;

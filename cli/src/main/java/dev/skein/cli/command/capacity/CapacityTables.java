@@ -4,7 +4,7 @@ import static dev.skein.cli.command.capacity.CapacityCells.NONE;
 
 import dev.skein.cli.format.Csv;
 import dev.skein.cli.format.Table;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import dev.skein.proto.v1.Amounts;
 import dev.skein.proto.v1.NodeCapacity;
 import dev.skein.proto.v1.ServiceCapacity;

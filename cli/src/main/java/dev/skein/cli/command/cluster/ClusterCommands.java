@@ -13,7 +13,7 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.value.KeyValue;
-import dev.skein.model.NumericAddress;
+import dev.skein.common.net.NumericAddress;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;

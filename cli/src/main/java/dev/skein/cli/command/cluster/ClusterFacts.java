@@ -1,10 +1,10 @@
 package dev.skein.cli.command.cluster;
 
 import dev.skein.cli.client.EngineClient;
-import dev.skein.model.Networks;
-import dev.skein.model.NodeStates;
-import dev.skein.model.RuntimeKind;
-import dev.skein.model.Tunnels;
+import dev.skein.model.network.Networks;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.RuntimeKind;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;

@@ -1,6 +1,6 @@
 package dev.skein.cli.command.cluster;
 
-import dev.skein.model.NumericAddress;
+import dev.skein.common.net.NumericAddress;
 import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.util.Comparator;

@@ -1,8 +1,8 @@
 package dev.skein.cli.command.cluster;
 
-import dev.skein.model.NumericAddress;
-import dev.skein.model.PublicAddresses;
-import dev.skein.model.Tunnels;
+import dev.skein.common.net.NumericAddress;
+import dev.skein.common.net.PublicAddresses;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.proto.v1.Node;
 import java.net.InetAddress;
 import java.util.ArrayList;

@@ -2,8 +2,8 @@ package dev.skein.cli.command.cluster;
 
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.FailureMessages;
-import dev.skein.model.ReleaseInfo;
-import dev.skein.model.Sha256;
+import dev.skein.common.crypto.Sha256;
+import dev.skein.model.cluster.ReleaseInfo;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;

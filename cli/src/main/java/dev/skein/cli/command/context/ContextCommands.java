@@ -23,7 +23,7 @@ import dev.skein.cli.framework.InspectPrinter;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.value.KeyValue;
-import dev.skein.model.PemKeyReader;
+import dev.skein.common.crypto.PemKeyReader;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -5,7 +5,7 @@ import dev.skein.cli.client.LogFrames;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import dev.skein.proto.v1.CreatedCopy;
 import dev.skein.proto.v1.ExecInfo;
 import java.io.ByteArrayInputStream;

@@ -13,7 +13,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.progress.Poller;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import java.io.IOException;
 import java.util.HashMap;

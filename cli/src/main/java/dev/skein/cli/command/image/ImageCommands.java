@@ -24,7 +24,7 @@ import dev.skein.cli.framework.InspectPrinter;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;

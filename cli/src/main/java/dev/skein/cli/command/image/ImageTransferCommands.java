@@ -9,7 +9,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.Terminal;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;

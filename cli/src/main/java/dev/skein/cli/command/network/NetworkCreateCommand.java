@@ -12,8 +12,8 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.value.KeyValue;
-import dev.skein.model.Cidr;
-import dev.skein.model.NumericAddress;
+import dev.skein.common.net.Cidr;
+import dev.skein.common.net.NumericAddress;
 import java.io.IOException;
 
 /// `skein network create`

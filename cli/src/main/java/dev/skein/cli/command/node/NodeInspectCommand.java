@@ -9,7 +9,7 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.InspectPrinter;
 import dev.skein.cli.framework.PrettyFields;
-import dev.skein.model.Quantity;
+import dev.skein.common.text.Quantity;
 
 /// `skein node inspect`
 final class NodeInspectCommand {

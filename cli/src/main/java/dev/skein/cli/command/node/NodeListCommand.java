@@ -11,7 +11,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ListingFlags;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import java.io.IOException;
 
 /// `skein node ls`

@@ -11,7 +11,7 @@ import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.progress.RollingRun;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Reboot;
 import dev.skein.proto.v1.RebootRequest;

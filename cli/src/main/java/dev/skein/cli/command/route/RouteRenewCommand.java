@@ -9,7 +9,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.progress.Poller;
-import dev.skein.model.RouteCheck;
+import dev.skein.model.route.RouteCheck;
 import dev.skein.proto.v1.RenewRouteRequest;
 import dev.skein.proto.v1.RenewRouteResponse;
 import dev.skein.proto.v1.RouteTls;

@@ -10,7 +10,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.value.TemplateRuntime;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import java.io.IOException;
 import java.util.List;
 

@@ -18,7 +18,7 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.progress.Poller;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import java.io.IOException;
 import java.util.Map;
 import java.util.function.Consumer;

@@ -12,7 +12,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.model.RouteText;
+import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.RouteMaintenance;
 import dev.skein.proto.v1.RouteSummary;

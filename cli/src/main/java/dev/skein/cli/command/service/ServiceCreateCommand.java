@@ -12,7 +12,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.progress.ServiceProgress;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import java.io.IOException;
 import java.util.List;
 

@@ -9,7 +9,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.InspectPrinter;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import java.io.IOException;
 import java.util.List;
 

@@ -5,7 +5,7 @@ import dev.skein.cli.option.FlagOrder;
 import dev.skein.cli.option.OptionGroup;
 import dev.skein.cli.option.ServiceOption;
 import dev.skein.cli.option.ServiceOptions;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -14,7 +14,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.value.TemplateRuntime;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Predicate;

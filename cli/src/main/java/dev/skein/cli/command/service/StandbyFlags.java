@@ -7,7 +7,7 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.option.ServiceOptions;
-import dev.skein.model.StandbySettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.StandbyConfig;
 
 /// The rules that span the flags of a service's volume standby, and the standby's display.

@@ -7,7 +7,7 @@ import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import dev.skein.proto.v1.BindVolume;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.SeedAction;

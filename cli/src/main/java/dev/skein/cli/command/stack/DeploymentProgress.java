@@ -10,7 +10,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.progress.LiveLines;
 import dev.skein.cli.progress.Poller;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.StackServiceState;

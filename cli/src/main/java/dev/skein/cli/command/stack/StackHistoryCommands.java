@@ -9,7 +9,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.RevisionSummary;
 import dev.skein.proto.v1.RollbackStackRequest;

@@ -11,7 +11,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.StackList;
 import dev.skein.proto.v1.StackSummary;
 import java.io.IOException;

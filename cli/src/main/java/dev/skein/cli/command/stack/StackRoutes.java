@@ -4,7 +4,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureMessages;
-import dev.skein.model.LabelRoutes;
+import dev.skein.model.route.LabelRoutes;
 import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.RouteSummary;
 import dev.skein.proto.v1.Service;

@@ -4,8 +4,8 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.command.route.ClusterRoutingFlags;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
-import dev.skein.model.GoDuration;
-import dev.skein.model.Quantity;
+import dev.skein.common.text.Quantity;
+import dev.skein.common.time.GoDuration;
 import java.util.List;
 
 /// The options for keeping and forwarding the tasks' logs.

@@ -4,7 +4,7 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.command.route.ClusterRoutingFlags;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
-import dev.skein.model.Routes;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.ClusterSpec;
 import java.util.List;
 

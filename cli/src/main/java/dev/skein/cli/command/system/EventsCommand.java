@@ -14,7 +14,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import dev.skein.template.Template;
 import java.io.IOException;
 import java.io.InputStreamReader;

@@ -11,7 +11,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.InspectPrinter;
 import dev.skein.cli.framework.PrettyFields;
-import dev.skein.model.ReleaseInfo;
+import dev.skein.model.cluster.ReleaseInfo;
 import java.io.IOException;
 
 /// `skein version`

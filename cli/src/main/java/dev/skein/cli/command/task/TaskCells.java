@@ -5,7 +5,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.value.TemplateRuntime;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 
 /// The cells that the listings of services and of tasks share.
 public final class TaskCells {

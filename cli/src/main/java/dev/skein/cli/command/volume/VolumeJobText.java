@@ -1,10 +1,10 @@
 package dev.skein.cli.command.volume;
 
 import dev.skein.cli.format.HumanUnits;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.StandbyText;
-import dev.skein.model.Times;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
+import dev.skein.common.time.Times;
+import dev.skein.model.volume.StandbySettings;
+import dev.skein.model.volume.StandbyText;
 import dev.skein.proto.v1.RetiredVolume;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;

@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.compose.model.ComposeKey;
-import dev.skein.model.ContainerSettingRules;
+import dev.skein.model.container.ContainerSettingRules;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.proto.v1.ServiceSpec;
 import java.util.ArrayList;

@@ -3,7 +3,7 @@ package dev.skein.cli.compose.convert;
 import static dev.skein.cli.compose.model.ComposeKey.require;
 
 import dev.skein.cli.compose.model.ComposeKey;
-import dev.skein.model.ContainerSettingRules;
+import dev.skein.model.container.ContainerSettingRules;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.GlobalJob;

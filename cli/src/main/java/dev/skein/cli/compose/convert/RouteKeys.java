@@ -2,8 +2,8 @@ package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.compose.model.ComposeValue;
-import dev.skein.model.RouteText;
-import dev.skein.model.Routes;
+import dev.skein.model.route.RouteText;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Route;
 import java.util.ArrayList;
 import java.util.HashMap;

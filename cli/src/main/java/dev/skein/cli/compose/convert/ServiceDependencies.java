@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.compose.model.ComposeKey;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DependencyCondition;

@@ -3,7 +3,7 @@ package dev.skein.cli.compose.convert;
 import com.google.protobuf.ByteString;
 import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.framework.FailureMessages;
-import dev.skein.model.TextFile;
+import dev.skein.common.file.TextFile;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.FileTarget;
 import dev.skein.proto.v1.Templating;

@@ -4,9 +4,9 @@ import static dev.skein.cli.compose.model.ComposeKey.require;
 
 import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.compose.model.ComposeProject;
-import dev.skein.model.Mounts;
-import dev.skein.model.Quantity;
-import dev.skein.model.SharedVolumes;
+import dev.skein.common.text.Quantity;
+import dev.skein.model.stack.SharedVolumes;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.BindOptions;
 import dev.skein.proto.v1.ImageOptions;
 import dev.skein.proto.v1.MountSpec;

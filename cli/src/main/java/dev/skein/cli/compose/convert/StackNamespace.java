@@ -2,7 +2,7 @@ package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.compose.model.ComposeProject;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import java.util.Map;
 import java.util.TreeMap;
 

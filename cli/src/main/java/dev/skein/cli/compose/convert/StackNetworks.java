@@ -2,10 +2,10 @@ package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.value.PublishedPort;
-import dev.skein.model.Lans;
-import dev.skein.model.Networks;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.Ports;
+import dev.skein.common.net.NumericAddress;
+import dev.skein.model.network.Lans;
+import dev.skein.model.network.Networks;
+import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.Ipam;
 import dev.skein.proto.v1.NetworkAttachmentConfig;

@@ -2,7 +2,7 @@ package dev.skein.cli.compose.export;
 
 import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.compose.model.YamlMapping;
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 
 /// Writes the parts of a service's `deploy` that have no row in [ServiceOptions], and its platform.
 final class DeployFields {

@@ -3,7 +3,7 @@ package dev.skein.cli.compose.export;
 import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.cli.value.PortOption;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Networks;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -2,8 +2,8 @@ package dev.skein.cli.compose.export;
 
 import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.compose.model.YamlMapping;
-import dev.skein.model.Discs;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Discs;
+import dev.skein.model.vm.Vms;
 import java.util.ArrayList;
 
 /// Writes the disks of a service's `x-skein.vm`.

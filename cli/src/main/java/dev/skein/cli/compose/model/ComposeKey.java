@@ -1,7 +1,7 @@
 package dev.skein.cli.compose.model;
 
 import dev.skein.cli.framework.Flag;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;

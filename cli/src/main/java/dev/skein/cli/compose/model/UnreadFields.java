@@ -5,7 +5,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonNull;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.model.GoDuration;
+import dev.skein.common.time.GoDuration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

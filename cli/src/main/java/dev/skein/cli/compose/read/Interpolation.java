@@ -2,7 +2,7 @@ package dev.skein.cli.compose.read;
 
 import static dev.skein.cli.compose.read.ValueAccess.text;
 
-import dev.skein.model.TextFile;
+import dev.skein.common.file.TextFile;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;

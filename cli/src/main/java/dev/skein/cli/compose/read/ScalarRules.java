@@ -2,9 +2,9 @@ package dev.skein.cli.compose.read;
 
 import static dev.skein.cli.compose.read.ValueAccess.text;
 
-import dev.skein.model.GoDuration;
-import dev.skein.model.LetterCase;
-import dev.skein.model.Quantity;
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.text.Quantity;
+import dev.skein.common.time.GoDuration;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.nio.file.Path;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ComposeOptions;
-import dev.skein.model.RouteText;
+import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.ConfigSpec;
 import java.io.IOException;
 import java.nio.file.Files;

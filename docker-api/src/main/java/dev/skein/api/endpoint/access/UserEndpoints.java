@@ -9,7 +9,7 @@ import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.ObjectHandlers;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.ReplyFormat;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.CreatedObject;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.UpdateObjectRequest;

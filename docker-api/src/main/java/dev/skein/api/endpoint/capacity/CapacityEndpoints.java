@@ -8,7 +8,7 @@ import dev.skein.api.backend.ControlClient;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.CapacityGrpc;
 import dev.skein.proto.v1.CapacityGrpc.CapacityBlockingV2Stub;
 import dev.skein.proto.v1.CapacityQuery;

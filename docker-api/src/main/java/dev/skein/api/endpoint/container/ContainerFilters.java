@@ -3,10 +3,10 @@ package dev.skein.api.endpoint.container;
 import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.operation.FilterValues.combined;
 import static dev.skein.api.operation.FilterValues.moment;
-import static dev.skein.model.FilterValue.hasLabel;
+import static dev.skein.model.filter.FilterValue.hasLabel;
 
 import dev.skein.api.http.ApiException;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.Filter;

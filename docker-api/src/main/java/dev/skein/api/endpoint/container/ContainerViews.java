@@ -2,7 +2,7 @@ package dev.skein.api.endpoint.container;
 
 import com.google.protobuf.Timestamp;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.ContainerSample;
 import dev.skein.proto.v1.ContainerState;

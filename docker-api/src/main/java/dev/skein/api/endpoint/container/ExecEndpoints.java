@@ -17,7 +17,7 @@ import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.ReplyFormat;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ContainerResize;
 import dev.skein.proto.v1.CopyRequest;

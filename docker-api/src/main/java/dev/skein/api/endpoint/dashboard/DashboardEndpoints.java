@@ -9,7 +9,7 @@ import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.DaemonMonitor;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.CreateTokenRequest;
 import dev.skein.proto.v1.DashboardLink;
 import dev.skein.proto.v1.LastKnown;

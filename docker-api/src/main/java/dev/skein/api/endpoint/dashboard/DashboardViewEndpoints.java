@@ -11,7 +11,7 @@ import dev.skein.api.operation.AccessLevel;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.OperationBuilder;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.DrainPreview;
 import dev.skein.proto.v1.NodeRows;

@@ -11,7 +11,7 @@ import dev.skein.api.http.StreamedBody;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.BlobDigests;
 import dev.skein.proto.v1.CommitImageRequest;
 import dev.skein.proto.v1.Image;

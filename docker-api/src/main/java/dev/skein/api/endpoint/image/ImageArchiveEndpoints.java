@@ -21,7 +21,7 @@ import dev.skein.host.oci.ImageImport;
 import dev.skein.host.oci.PackedImage;
 import dev.skein.host.oci.SpoolFile;
 import dev.skein.host.oci.SpoolFiles;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.CommitImageRequest;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.PullLine;

@@ -2,8 +2,8 @@ package dev.skein.api.endpoint.image;
 
 import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.AccessLevel;
-import dev.skein.model.ImageName;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.Image;
 import dev.skein.state.ClusterState;

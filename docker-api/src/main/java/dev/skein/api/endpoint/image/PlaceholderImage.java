@@ -4,7 +4,7 @@ import static dev.skein.api.http.ApiException.badRequest;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.ServiceSpec;
 import java.util.Optional;
 import java.util.regex.Pattern;

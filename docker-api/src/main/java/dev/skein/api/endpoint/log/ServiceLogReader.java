@@ -1,7 +1,7 @@
 package dev.skein.api.endpoint.log;
 
 import dev.skein.api.backend.ControlClient;
-import dev.skein.model.LogPositions;
+import dev.skein.model.log.LogPositions;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;

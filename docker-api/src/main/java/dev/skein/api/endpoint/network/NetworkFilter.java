@@ -3,11 +3,11 @@ package dev.skein.api.endpoint.network;
 import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.operation.FilterValues.combined;
 import static dev.skein.api.operation.FilterValues.moment;
-import static dev.skein.model.FilterValue.hasLabel;
+import static dev.skein.model.filter.FilterValue.hasLabel;
 
 import dev.skein.api.http.ApiException;
-import dev.skein.model.Networks;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.Network;
 import java.time.Instant;

@@ -6,7 +6,7 @@ import static dev.skein.api.operation.Operation.operation;
 import dev.skein.api.backend.ControlClient;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ServiceConvergence;
 import io.grpc.StatusException;

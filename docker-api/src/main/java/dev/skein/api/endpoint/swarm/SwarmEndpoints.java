@@ -18,7 +18,7 @@ import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.ReplyFormat;
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.InitRequest;

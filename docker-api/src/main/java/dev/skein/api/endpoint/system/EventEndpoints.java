@@ -15,7 +15,7 @@ import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.ReplyFormat;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.ContainersGrpc;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.EventLine;

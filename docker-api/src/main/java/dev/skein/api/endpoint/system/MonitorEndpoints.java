@@ -10,7 +10,7 @@ import dev.skein.api.operation.AccessLevel;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.ReplyFormat;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.UserRole;
 import java.io.IOException;
 import java.util.List;

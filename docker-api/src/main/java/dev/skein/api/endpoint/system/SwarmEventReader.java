@@ -1,7 +1,7 @@
 package dev.skein.api.endpoint.system;
 
 import dev.skein.api.backend.ControlClient;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.EventsRequest;
 import io.grpc.StatusException;

@@ -2,16 +2,16 @@ package dev.skein.manager.access.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.net.NumericAddress;
+import dev.skein.common.text.UserText;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.RouteCheck;
-import dev.skein.model.Routes;
-import dev.skein.model.UserText;
+import dev.skein.model.route.RouteCheck;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.state.ClusterState;
 import java.util.stream.Stream;

@@ -2,11 +2,11 @@ package dev.skein.manager.access.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.net.NumericAddress;
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.text.UserText;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.LetterCase;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.UserText;
 import dev.skein.proto.v1.OidcSettings;
 import dev.skein.proto.v1.Person;
 import dev.skein.proto.v1.SsoMapping;

@@ -3,13 +3,13 @@ package dev.skein.manager.access.admission;
 import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.crypto.Sha256;
+import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Sha256;
-import dev.skein.model.Times;
-import dev.skein.model.TokenCredential;
+import dev.skein.model.access.TokenCredential;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.CreateTokenRequest;
 import dev.skein.proto.v1.Principal;

@@ -2,15 +2,15 @@ package dev.skein.manager.access.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.text.LetterCase;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.LetterCase;
-import dev.skein.model.Principals;
-import dev.skein.model.RouteCheck;
+import dev.skein.model.access.Principals;
+import dev.skein.model.route.RouteCheck;
 import dev.skein.proto.v1.Share;
 import dev.skein.proto.v1.User;
 import dev.skein.proto.v1.UserRole;

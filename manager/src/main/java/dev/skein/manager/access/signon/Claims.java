@@ -1,6 +1,6 @@
 package dev.skein.manager.access.signon;
 
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import dev.skein.proto.v1.OidcSettings;
 import dev.skein.proto.v1.Person;
 import java.io.IOException;

@@ -2,9 +2,9 @@ package dev.skein.manager.access.signon;
 
 import com.nimbusds.oauth2.sdk.http.HTTPRequest;
 import com.nimbusds.oauth2.sdk.http.HTTPResponse;
+import dev.skein.common.crypto.SystemAuthorities;
+import dev.skein.common.net.OutboundProxies;
 import dev.skein.manager.member.ca.Pem;
-import dev.skein.model.OutboundProxies;
-import dev.skein.model.SystemAuthorities;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;

@@ -7,7 +7,7 @@ import dev.skein.manager.access.token.TokenService;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.OidcSettings;
 import dev.skein.proto.v1.SignOnAttempt;
 import dev.skein.proto.v1.SignOnGrpc;

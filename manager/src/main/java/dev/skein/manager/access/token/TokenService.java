@@ -1,6 +1,7 @@
 package dev.skein.manager.access.token;
 
 import com.google.protobuf.Empty;
+import dev.skein.common.crypto.Sha256;
 import dev.skein.manager.access.admission.TokenAdmission;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.member.ca.Pem;
@@ -10,10 +11,9 @@ import dev.skein.manager.route.admission.CreateRouteAuthority;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
-import dev.skein.model.ApiToken;
-import dev.skein.model.Principals;
-import dev.skein.model.Sha256;
-import dev.skein.model.TokenCredential;
+import dev.skein.model.access.ApiToken;
+import dev.skein.model.access.Principals;
+import dev.skein.model.access.TokenCredential;
 import dev.skein.proto.v1.ConfirmTokenRequest;
 import dev.skein.proto.v1.CreateTokenRequest;
 import dev.skein.proto.v1.CreatedToken;

@@ -5,7 +5,7 @@ import static java.util.Map.entry;
 import com.google.protobuf.Descriptors.EnumValueDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Message;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import dev.skein.proto.v1.VolumeOptions;
 import java.util.HashMap;
 import java.util.List;

@@ -1,9 +1,9 @@
 package dev.skein.manager.access.write;
 
 import com.google.protobuf.Message;
+import dev.skein.common.text.UserText;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Principals;
-import dev.skein.model.UserText;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.ShareKind;
 import dev.skein.state.Tenant;
 

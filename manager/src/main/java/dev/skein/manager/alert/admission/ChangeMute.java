@@ -2,12 +2,12 @@ package dev.skein.manager.alert.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertMute;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;

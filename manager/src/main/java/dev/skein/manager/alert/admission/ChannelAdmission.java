@@ -2,15 +2,15 @@ package dev.skein.manager.alert.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.text.UserText;
+import dev.skein.common.time.Times;
 import dev.skein.manager.alert.send.ChannelAddress;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.DurationRules;
 import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.ChannelNames;
-import dev.skein.model.Times;
-import dev.skein.model.UserText;
+import dev.skein.model.alert.ChannelNames;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.AlertChannelSpec;
 import dev.skein.proto.v1.AlertFormat;

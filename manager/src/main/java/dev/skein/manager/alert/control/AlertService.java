@@ -1,6 +1,7 @@
 package dev.skein.manager.alert.control;
 
 import com.google.protobuf.Empty;
+import dev.skein.common.time.Times;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.alert.admission.ChangeMute;
 import dev.skein.manager.alert.admission.ChannelAdmission;
@@ -10,7 +11,6 @@ import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.AddChannelRequest;
 import dev.skein.proto.v1.AddedChannel;
 import dev.skein.proto.v1.AlertChannelSpec;

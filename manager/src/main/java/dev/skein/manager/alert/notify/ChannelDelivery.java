@@ -1,8 +1,8 @@
 package dev.skein.manager.alert.notify;
 
+import dev.skein.common.time.Backoff;
+import dev.skein.common.time.Times;
 import dev.skein.manager.alert.send.AlertSender;
-import dev.skein.model.Backoff;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertChannelSpec;
 import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.AlertMessage;

@@ -1,7 +1,7 @@
 package dev.skein.manager.alert.notify;
 
+import dev.skein.common.file.DurableFile;
 import dev.skein.manager.problem.ProblemFinder;
-import dev.skein.model.DurableFile;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.Problem;

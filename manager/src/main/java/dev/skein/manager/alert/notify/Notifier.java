@@ -1,9 +1,9 @@
 package dev.skein.manager.alert.notify;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.alert.send.AlertSender;
 import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.AlertFormat;

@@ -1,6 +1,6 @@
 package dev.skein.manager.alert.notify;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.Problem;
 import java.time.Duration;
 import java.time.Instant;

@@ -1,6 +1,6 @@
 package dev.skein.manager.alert.send;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.AlertMessage;
 import dev.skein.state.ClusterState;
 import java.time.Instant;

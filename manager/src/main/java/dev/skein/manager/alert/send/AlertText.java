@@ -1,8 +1,8 @@
 package dev.skein.manager.alert.send;
 
-import dev.skein.model.GoDuration;
-import dev.skein.model.Times;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
+import dev.skein.common.time.GoDuration;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.AlertMessage;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Problem;

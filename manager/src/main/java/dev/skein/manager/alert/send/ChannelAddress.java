@@ -1,6 +1,6 @@
 package dev.skein.manager.alert.send;
 
-import static dev.skein.model.InputChecks.require;
+import static dev.skein.common.text.InputChecks.require;
 import static dev.skein.proto.v1.AlertFormat.ALERT_FORMAT_DISCORD;
 import static dev.skein.proto.v1.AlertFormat.ALERT_FORMAT_HEARTBEAT;
 import static dev.skein.proto.v1.AlertFormat.ALERT_FORMAT_JSON;
@@ -11,8 +11,8 @@ import static dev.skein.proto.v1.AlertFormat.ALERT_FORMAT_TELEGRAM;
 import static dev.skein.proto.v1.AlertFormat.ALERT_FORMAT_UNSPECIFIED;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.model.LetterCase;
-import dev.skein.model.UserText;
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.text.UserText;
 import dev.skein.proto.v1.AlertFormat;
 import java.net.URI;
 import java.net.URISyntaxException;

@@ -1,7 +1,7 @@
 package dev.skein.manager.alert.send;
 
-import dev.skein.model.OutboundProxies;
-import dev.skein.model.SystemAuthorities;
+import dev.skein.common.crypto.SystemAuthorities;
+import dev.skein.common.net.OutboundProxies;
 import dev.skein.proto.v1.AlertChannelSpec;
 import dev.skein.proto.v1.AlertFormat;
 import dev.skein.proto.v1.AlertMessage;

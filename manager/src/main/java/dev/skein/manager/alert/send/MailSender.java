@@ -1,7 +1,7 @@
 package dev.skein.manager.alert.send;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.alert.send.MailSettings.Tls;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertMessage;
 import jakarta.mail.AuthenticationFailedException;
 import jakarta.mail.Message.RecipientType;

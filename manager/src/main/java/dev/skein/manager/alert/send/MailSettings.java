@@ -1,8 +1,8 @@
 package dev.skein.manager.alert.send;
 
-import static dev.skein.model.InputChecks.require;
+import static dev.skein.common.text.InputChecks.require;
 
-import dev.skein.model.NumericAddress;
+import dev.skein.common.net.NumericAddress;
 import java.net.InetAddress;
 import java.net.URI;
 import java.util.List;

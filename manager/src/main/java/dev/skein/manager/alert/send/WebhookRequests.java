@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
+import dev.skein.common.time.Times;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertMessage;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Problem;

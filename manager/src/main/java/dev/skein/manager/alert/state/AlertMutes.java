@@ -1,7 +1,7 @@
 package dev.skein.manager.alert.state;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertMute;
 import dev.skein.proto.v1.Problem;
 import dev.skein.state.ClusterState;

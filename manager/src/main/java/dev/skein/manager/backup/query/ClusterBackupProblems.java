@@ -1,8 +1,8 @@
 package dev.skein.manager.backup.query;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
 import java.time.Duration;

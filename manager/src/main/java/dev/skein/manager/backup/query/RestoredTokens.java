@@ -2,7 +2,7 @@ package dev.skein.manager.backup.query;
 
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Problem;

@@ -3,7 +3,7 @@ package dev.skein.manager.capacity.pack;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.plan.schedule.NodeRequirements;
-import dev.skein.model.NodeStates;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRole;

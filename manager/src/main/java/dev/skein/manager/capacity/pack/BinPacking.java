@@ -1,7 +1,7 @@
 package dev.skein.manager.capacity.pack;
 
+import dev.skein.common.text.UserText;
 import dev.skein.manager.plan.schedule.TrialPlacement;
-import dev.skein.model.UserText;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;

@@ -1,5 +1,6 @@
 package dev.skein.manager.capacity.pack;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.plan.schedule.NodeRequirements;
@@ -12,11 +13,10 @@ import dev.skein.manager.volume.plan.MoveTargets;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.Defaults;
-import dev.skein.model.Mode;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
-import dev.skein.model.Vms;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.Mode;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.ConsolidationQuery;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Resources;

@@ -3,7 +3,7 @@ package dev.skein.manager.capacity.pack;
 import dev.skein.manager.capacity.rearrange.MovableTasks;
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.volume.state.VolumeGroup;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.Amounts;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Consolidation;

@@ -1,5 +1,6 @@
 package dev.skein.manager.capacity.rearrange;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
@@ -8,8 +9,7 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.RearrangementPurpose;
 import dev.skein.proto.v1.RearrangementState;

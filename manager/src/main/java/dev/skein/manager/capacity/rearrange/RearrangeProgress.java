@@ -1,6 +1,7 @@
 package dev.skein.manager.capacity.rearrange;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.TaskFactory;
@@ -12,9 +13,8 @@ import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.Defaults;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Rearrangement;
 import dev.skein.proto.v1.RearrangementPurpose;

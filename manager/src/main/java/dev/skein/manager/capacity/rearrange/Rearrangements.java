@@ -1,6 +1,6 @@
 package dev.skein.manager.capacity.rearrange;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.RearrangeResponse;

@@ -2,7 +2,7 @@ package dev.skein.manager.capacity.rearrange;
 
 import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.UpdateStates;
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PlacementStrategy;

@@ -5,7 +5,7 @@ import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.plan.MoveTargets;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;

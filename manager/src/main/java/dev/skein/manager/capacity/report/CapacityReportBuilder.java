@@ -1,12 +1,12 @@
 package dev.skein.manager.capacity.report;
 
+import dev.skein.common.time.GoDuration;
 import dev.skein.manager.capacity.usage.UsageSummary;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.MeasuredDemand;
-import dev.skein.model.GoDuration;
-import dev.skein.model.NodeStates;
-import dev.skein.model.TaskStates;
-import dev.skein.model.UsageMetric;
+import dev.skein.model.capacity.UsageMetric;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.CapacityReport;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;

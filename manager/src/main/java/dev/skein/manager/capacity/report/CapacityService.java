@@ -1,5 +1,6 @@
 package dev.skein.manager.capacity.report;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.capacity.admission.RearrangeAdmission;
@@ -11,7 +12,6 @@ import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.volume.session.VolumeQueries;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.CapacityGrpc;
 import dev.skein.proto.v1.CapacityQuery;
 import dev.skein.proto.v1.CapacityReport;

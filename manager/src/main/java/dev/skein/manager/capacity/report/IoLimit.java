@@ -1,7 +1,7 @@
 package dev.skein.manager.capacity.report;
 
+import dev.skein.common.text.Quantity;
 import dev.skein.manager.node.NodeNames;
-import dev.skein.model.Quantity;
 import dev.skein.proto.v1.Node;
 import java.util.Optional;
 

@@ -2,7 +2,7 @@ package dev.skein.manager.capacity.stats;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.service.state.Slot;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeSample;
 import dev.skein.proto.v1.NodeStats;

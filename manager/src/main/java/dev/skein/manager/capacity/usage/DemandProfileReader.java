@@ -1,7 +1,7 @@
 package dev.skein.manager.capacity.usage;
 
 import dev.skein.manager.plan.MeasuredDemand;
-import dev.skein.model.UsageMetric;
+import dev.skein.model.capacity.UsageMetric;
 import dev.skein.proto.v1.Amounts;
 import dev.skein.state.ClusterState;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package dev.skein.manager.capacity.usage;
 
-import dev.skein.model.UsageMetric;
+import dev.skein.model.capacity.UsageMetric;
 import dev.skein.proto.v1.UsageHistory;
 import dev.skein.proto.v1.UsageSummary;
 import java.math.BigDecimal;

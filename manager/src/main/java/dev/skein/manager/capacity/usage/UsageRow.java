@@ -1,7 +1,7 @@
 package dev.skein.manager.capacity.usage;
 
-import dev.skein.model.Sha256;
-import dev.skein.model.UsageMetric;
+import dev.skein.common.crypto.Sha256;
+import dev.skein.model.capacity.UsageMetric;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;

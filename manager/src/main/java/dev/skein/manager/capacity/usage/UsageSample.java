@@ -1,8 +1,8 @@
 package dev.skein.manager.capacity.usage;
 
-import dev.skein.model.NodeStates;
-import dev.skein.model.TaskStates;
-import dev.skein.model.UsageMetric;
+import dev.skein.model.capacity.UsageMetric;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeStats;

@@ -5,7 +5,7 @@ import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.UsageMetric;
+import dev.skein.model.capacity.UsageMetric;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.UsageCopies;
 import dev.skein.proto.v1.UsageHistory;

@@ -2,11 +2,11 @@ package dev.skein.manager.floating.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.net.NumericAddress;
 import dev.skein.manager.floating.state.ClusterFloating;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.network.PeerAddressConflicts;
-import dev.skein.model.NumericAddress;
 import dev.skein.proto.v1.FloatingSettings;
 import dev.skein.state.ClusterState;
 import java.net.Inet4Address;

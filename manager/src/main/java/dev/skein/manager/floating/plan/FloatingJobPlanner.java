@@ -1,12 +1,12 @@
 package dev.skein.manager.floating.plan;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.floating.state.ClusterFloating;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.service.state.JobRuns;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;

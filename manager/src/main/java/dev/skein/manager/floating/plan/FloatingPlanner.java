@@ -1,5 +1,6 @@
 package dev.skein.manager.floating.plan;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.floating.state.ClusterFloating;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.DirtyKey;
@@ -9,8 +10,7 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RouteProxies;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.FloatingHolder;
 import dev.skein.proto.v1.Node;
 import dev.skein.state.ClusterState;

@@ -2,14 +2,14 @@ package dev.skein.manager.floating.query;
 
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_FLOATING_ADDRESS;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.floating.state.ClusterFloating;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.service.state.JobRuns;
-import dev.skein.model.NodeStates;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Problem;
 import dev.skein.state.ClusterState;
 import java.time.Duration;

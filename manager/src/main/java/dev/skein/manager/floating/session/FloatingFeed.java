@@ -1,10 +1,10 @@
 package dev.skein.manager.floating.session;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.floating.state.ClusterFloating;
 import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.session.feed.NodeFeed;
-import dev.skein.model.Defaults;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.FloatingOrder;

@@ -1,7 +1,7 @@
 package dev.skein.manager.floating.state;
 
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Mode;
+import dev.skein.model.service.Mode;
 import dev.skein.proto.v1.FloatingHolder;
 import dev.skein.proto.v1.FloatingSettings;
 import dev.skein.proto.v1.Node;

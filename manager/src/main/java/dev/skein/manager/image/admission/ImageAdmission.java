@@ -2,12 +2,12 @@ package dev.skein.manager.image.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.image.state.ImageReferences;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.ImageName;
-import dev.skein.model.Times;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.HolderState;
 import dev.skein.proto.v1.HoldingReport;

@@ -6,12 +6,12 @@ import static dev.skein.proto.v1.HolderState.HOLDER_STATE_FAILED;
 import static dev.skein.state.StoredImages.COPIES;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.common.time.Backoff;
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.RecordedWait;
-import dev.skein.model.Backoff;
-import dev.skein.model.ImageName;
-import dev.skein.model.NodeStates;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.ImageHolder;

@@ -1,5 +1,6 @@
 package dev.skein.manager.image.plan;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.image.state.ImageReferences;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
@@ -7,7 +8,6 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.Wakeup;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Image;
 import dev.skein.state.ChangeSets;

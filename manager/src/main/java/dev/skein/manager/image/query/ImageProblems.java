@@ -7,7 +7,7 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.node.query.NodeProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.NodeStates;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.HolderState;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Problem;

@@ -2,7 +2,7 @@ package dev.skein.manager.image.session;
 
 import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.session.feed.NodeFeed;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HolderState;

@@ -1,7 +1,7 @@
 package dev.skein.manager.image.state;
 
 import dev.skein.manager.vm.state.KeptDisks;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Image;
 import dev.skein.state.ClusterState;
 import java.util.HashMap;

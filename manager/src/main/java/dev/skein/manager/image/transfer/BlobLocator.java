@@ -2,9 +2,9 @@ package dev.skein.manager.image.transfer;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.model.ImageName;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Sha256;
+import dev.skein.common.crypto.Sha256;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.AllowRequest;
 import dev.skein.proto.v1.Announcement;
 import dev.skein.proto.v1.BlobDigests;

@@ -2,9 +2,9 @@ package dev.skein.manager.image.transfer;
 
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.ImageName;
-import dev.skein.model.TaskImages;
-import dev.skein.model.TaskStates;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.task.TaskImages;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Task;

@@ -1,7 +1,7 @@
 package dev.skein.manager.member.ca;
 
-import dev.skein.model.LetterCase;
-import dev.skein.model.Times;
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.IssuedCertificate;
 import dev.skein.proto.v1.RouteTls;
 import java.security.PrivateKey;

@@ -1,6 +1,6 @@
 package dev.skein.manager.member.ca;
 
-import dev.skein.model.Sha256;
+import dev.skein.common.crypto.Sha256;
 import dev.skein.state.IdSource;
 import dev.skein.state.seal.BoringSsl;
 import java.io.IOException;

@@ -1,7 +1,7 @@
 package dev.skein.manager.member.ca;
 
-import dev.skein.model.ApiToken;
-import dev.skein.model.NumericAddress;
+import dev.skein.common.net.NumericAddress;
+import dev.skein.model.access.ApiToken;
 import dev.skein.proto.v1.RouteAuthority;
 import java.io.IOException;
 import java.security.GeneralSecurityException;

@@ -1,6 +1,6 @@
 package dev.skein.manager.member.ca;
 
-import dev.skein.model.Sha256;
+import dev.skein.common.crypto.Sha256;
 import dev.skein.proto.v1.JoinTokens;
 import dev.skein.proto.v1.RootCa;
 import java.nio.charset.StandardCharsets;

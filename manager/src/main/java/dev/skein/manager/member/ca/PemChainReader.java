@@ -1,8 +1,8 @@
 package dev.skein.manager.member.ca;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.TextFile;
-import dev.skein.model.UserText;
+import dev.skein.common.file.TextFile;
+import dev.skein.common.text.UserText;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -7,11 +7,11 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_QUORUM_WITHOUT_RESERVE
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_SLOW_WRITES;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_TWO_MANAGERS;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Problem;
 import dev.skein.state.ClusterState;

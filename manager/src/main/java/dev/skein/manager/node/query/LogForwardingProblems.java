@@ -5,7 +5,7 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_LOG_FORWARDING;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Problem;
 import java.util.ArrayList;

@@ -6,14 +6,14 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_MEMORY;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_PROMOTION_STUCK;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
-import dev.skein.model.Defaults;
-import dev.skein.model.NodeStates;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;

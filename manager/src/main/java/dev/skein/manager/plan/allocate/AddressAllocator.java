@@ -1,10 +1,10 @@
 package dev.skein.manager.plan.allocate;
 
 import dev.skein.manager.network.FixedAddresses;
-import dev.skein.model.Lans;
-import dev.skein.model.Networks;
-import dev.skein.model.Subnet;
-import dev.skein.model.Vms;
+import dev.skein.model.network.Lans;
+import dev.skein.model.network.Networks;
+import dev.skein.model.network.Subnet;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachment;

@@ -1,8 +1,8 @@
 package dev.skein.manager.plan.allocate;
 
 import dev.skein.manager.network.NetworkCatalog;
-import dev.skein.model.Lans;
-import dev.skein.model.Networks;
+import dev.skein.model.network.Lans;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.ContainerAttachment;
 import dev.skein.proto.v1.ContainerNetwork;
 import dev.skein.proto.v1.Network;

@@ -7,7 +7,7 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;

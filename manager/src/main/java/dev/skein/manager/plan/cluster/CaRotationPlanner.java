@@ -3,7 +3,7 @@ package dev.skein.manager.plan.cluster;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
-import dev.skein.model.RootCertificates;
+import dev.skein.model.cluster.RootCertificates;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 

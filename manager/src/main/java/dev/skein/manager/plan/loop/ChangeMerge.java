@@ -1,7 +1,7 @@
 package dev.skein.manager.plan.loop;
 
 import dev.skein.manager.service.state.Slot;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Task;

@@ -1,11 +1,11 @@
 package dev.skein.manager.plan.loop;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.Wakeup;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ChangeSets;

@@ -17,9 +17,9 @@ import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.service.reconcile.CronJobPlanner;
 import dev.skein.manager.service.reconcile.ReconcilePlanner;
 import dev.skein.manager.service.restart.EvictPlanner;
+import dev.skein.manager.service.restart.LostTaskPlanner;
 import dev.skein.manager.service.restart.RestartPlanner;
 import dev.skein.manager.service.restart.SharedNamespacePlanner;
-import dev.skein.manager.service.restart.StandbyPlanner;
 import dev.skein.manager.service.update.UpdatePlanner;
 import dev.skein.manager.stack.StackPlanner;
 import dev.skein.manager.tunnel.plan.TunnelPlanner;
@@ -29,7 +29,7 @@ import dev.skein.manager.volume.plan.VolumeClaimPlanner;
 import dev.skein.manager.volume.plan.VolumeJobPlanner;
 import dev.skein.manager.volume.plan.VolumeJobReaper;
 import dev.skein.manager.volume.plan.VolumeStandbyPlanner;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.state.IdSource;
 import java.util.List;
 
@@ -47,7 +47,7 @@ public final class Planners {
             (service, node) -> NodeRequirements.of(service).constraintsHold(node));
     return List.of(
         new FeatureLevelPlanner(FeatureLevels.PROGRAM),
-        new StandbyPlanner(),
+        new LostTaskPlanner(),
         new VolumeJobPlanner(tasks, claims),
         claims,
         new VolumeStandbyPlanner(ids),

@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.reap;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
@@ -8,10 +9,9 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.upgrade.state.Reboots;
-import dev.skein.model.Defaults;
-import dev.skein.model.NodeStates;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.Service;

@@ -1,10 +1,10 @@
 package dev.skein.manager.plan.schedule;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.vm.state.Migrations;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.Task;

@@ -1,7 +1,7 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.model.Cidr;
-import dev.skein.model.LetterCase;
+import dev.skein.common.net.Cidr;
+import dev.skein.common.text.LetterCase;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import java.util.ArrayList;

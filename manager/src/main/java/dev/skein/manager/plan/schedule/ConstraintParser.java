@@ -1,11 +1,11 @@
 package dev.skein.manager.plan.schedule;
 
+import dev.skein.common.net.Cidr;
+import dev.skein.common.text.LetterCase;
 import dev.skein.manager.plan.schedule.Constraint.OnAddress;
 import dev.skein.manager.plan.schedule.Constraint.OnLabel;
 import dev.skein.manager.plan.schedule.Constraint.OnProperty;
 import dev.skein.manager.plan.schedule.Constraint.Property;
-import dev.skein.model.Cidr;
-import dev.skein.model.LetterCase;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.model.Ports;
+import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.Protocol;
 import java.util.ArrayList;

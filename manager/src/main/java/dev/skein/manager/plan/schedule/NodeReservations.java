@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.model.Quantity;
+import dev.skein.common.text.Quantity;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Resources;

@@ -2,11 +2,11 @@ package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.DirtyKeys;
-import dev.skein.model.ContainerSettingRules;
-import dev.skein.model.NodePaths;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Ports;
-import dev.skein.model.SharedNamespaces;
+import dev.skein.model.container.ContainerSettingRules;
+import dev.skein.model.network.Ports;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.SharedNamespaces;
+import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRefusal;

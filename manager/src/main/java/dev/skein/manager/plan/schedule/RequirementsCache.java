@@ -2,7 +2,7 @@ package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.TaskChangeRules;
-import dev.skein.model.Mode;
+import dev.skein.model.service.Mode;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SpecRevision;

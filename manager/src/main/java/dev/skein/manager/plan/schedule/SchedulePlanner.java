@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.schedule;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.FairShare;
@@ -14,14 +15,13 @@ import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.Defaults;
-import dev.skein.model.Mode;
-import dev.skein.model.NodePaths;
-import dev.skein.model.NodeStates;
-import dev.skein.model.SharedNamespaces;
-import dev.skein.model.StandbyText;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.Mode;
+import dev.skein.model.service.SharedNamespaces;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.NodePaths;
+import dev.skein.model.volume.StandbyText;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Service;

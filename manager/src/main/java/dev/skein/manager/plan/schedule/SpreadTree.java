@@ -1,6 +1,6 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PlacementStrategy;
 import dev.skein.state.ClusterState;

@@ -1,7 +1,7 @@
 package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;

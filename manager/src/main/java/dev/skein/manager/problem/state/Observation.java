@@ -1,7 +1,7 @@
 package dev.skein.manager.problem.state;
 
 import dev.skein.manager.route.state.RouteAnswers;
-import dev.skein.model.NodeStates;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.VolumeProgress;

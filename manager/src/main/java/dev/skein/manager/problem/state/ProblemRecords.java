@@ -1,7 +1,7 @@
 package dev.skein.manager.problem.state;
 
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Problem;

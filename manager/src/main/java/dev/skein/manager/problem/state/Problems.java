@@ -1,6 +1,6 @@
 package dev.skein.manager.problem.state;
 
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemList;

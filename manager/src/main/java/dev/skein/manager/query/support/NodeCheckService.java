@@ -1,10 +1,10 @@
 package dev.skein.manager.query.support;
 
 import com.google.protobuf.Empty;
+import dev.skein.common.time.Times;
 import dev.skein.manager.member.RaftMetrics;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.rpc.auth.Caller;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.NodeReport;
 import dev.skein.proto.v1.Pong;

@@ -1,8 +1,8 @@
 package dev.skein.manager.route.acme;
 
+import dev.skein.common.time.Backoff;
+import dev.skein.common.time.Times;
 import dev.skein.manager.route.acme.AcmeServer.Hint;
-import dev.skein.model.Backoff;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.CertificateOrder;
 import dev.skein.proto.v1.IssuedCertificate;
 import java.time.Duration;

@@ -1,8 +1,8 @@
 package dev.skein.manager.route.acme;
 
+import dev.skein.common.net.OutboundProxies;
 import dev.skein.manager.member.ca.Pem;
 import dev.skein.manager.route.acme.AcmeFailure.Kind;
-import dev.skein.model.OutboundProxies;
 import dev.skein.proto.v1.AcmeConfig;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;

@@ -1,10 +1,10 @@
 package dev.skein.manager.route.acme;
 
+import dev.skein.common.net.NumericAddress;
+import dev.skein.common.text.UserText;
 import dev.skein.manager.floating.state.ClusterFloating;
-import dev.skein.model.NodeStates;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.Routes;
-import dev.skein.model.UserText;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.route.Routes;
 import dev.skein.state.ClusterState;
 import java.util.List;
 import java.util.Map;

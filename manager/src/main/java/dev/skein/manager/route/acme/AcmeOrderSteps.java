@@ -1,5 +1,7 @@
 package dev.skein.manager.route.acme;
 
+import dev.skein.common.text.UserText;
+import dev.skein.common.time.Times;
 import dev.skein.manager.member.ca.CertificateBundle;
 import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.Pem;
@@ -10,8 +12,6 @@ import dev.skein.manager.route.acme.AcmeServer.Issued;
 import dev.skein.manager.route.acme.AcmeServer.Processing;
 import dev.skein.manager.route.acme.AcmeServer.Ready;
 import dev.skein.manager.route.dns.ChallengeRecords;
-import dev.skein.model.Times;
-import dev.skein.model.UserText;
 import dev.skein.proto.v1.AcmeAccount;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.Certificate;

@@ -1,10 +1,10 @@
 package dev.skein.manager.route.acme;
 
+import dev.skein.common.net.OutboundProxies;
+import dev.skein.common.time.Times;
 import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.route.dns.ChallengeRecords;
-import dev.skein.model.DnsZone;
-import dev.skein.model.OutboundProxies;
-import dev.skein.model.Times;
+import dev.skein.model.route.DnsZone;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;

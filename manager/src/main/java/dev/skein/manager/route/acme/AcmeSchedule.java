@@ -1,8 +1,8 @@
 package dev.skein.manager.route.acme;
 
-import dev.skein.model.Routes;
-import dev.skein.model.Sha256;
-import dev.skein.model.Times;
+import dev.skein.common.crypto.Sha256;
+import dev.skein.common.time.Times;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.AcmeAccount;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.Certificate;

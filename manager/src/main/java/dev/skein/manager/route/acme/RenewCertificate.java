@@ -2,10 +2,10 @@ package dev.skein.manager.route.acme;
 
 import static dev.skein.manager.rpc.Rejection.precondition;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Times;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;

@@ -2,14 +2,14 @@ package dev.skein.manager.route.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.net.Cidr;
+import dev.skein.common.text.UserText;
 import dev.skein.manager.member.ca.Pem;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Cidr;
-import dev.skein.model.RouteCheck;
-import dev.skein.model.Routes;
-import dev.skein.model.UserText;
+import dev.skein.model.route.RouteCheck;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.RoutingConfig;
 import dev.skein.state.ClusterState;

@@ -1,9 +1,9 @@
 package dev.skein.manager.route.admission;
 
+import dev.skein.common.text.UserText;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.LabelRoutes;
-import dev.skein.model.UserText;
+import dev.skein.model.route.LabelRoutes;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.ServiceSpec;

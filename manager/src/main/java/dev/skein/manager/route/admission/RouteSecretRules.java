@@ -2,13 +2,13 @@ package dev.skein.manager.route.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.crypto.Htpasswd;
+import dev.skein.common.text.UserText;
 import dev.skein.manager.member.ca.CertificateBundle;
 import dev.skein.manager.member.ca.PemChainReader;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Htpasswd;
-import dev.skein.model.Routes;
-import dev.skein.model.UserText;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteTls;

@@ -1,8 +1,8 @@
 package dev.skein.manager.route.certificate;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.route.state.RouteReferences;
-import dev.skein.model.Routes;
-import dev.skein.model.Times;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.RouteTls;

@@ -1,8 +1,8 @@
 package dev.skein.manager.route.dns;
 
 import dev.skein.manager.route.state.ClusterRoutes;
-import dev.skein.model.DnsZone;
-import dev.skein.model.Routes;
+import dev.skein.model.route.DnsZone;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.DnsRecord;
 import dev.skein.state.ClusterState;

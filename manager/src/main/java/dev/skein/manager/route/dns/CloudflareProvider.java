@@ -1,12 +1,12 @@
 package dev.skein.manager.route.dns;
 
-import static dev.skein.model.InputChecks.require;
+import static dev.skein.common.text.InputChecks.require;
 
 import com.google.gson.Gson;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonParser;
 import dev.skein.manager.alert.send.ChannelSender;
-import dev.skein.model.DnsZone;
+import dev.skein.model.route.DnsZone;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpRequest;

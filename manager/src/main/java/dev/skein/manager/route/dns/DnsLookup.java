@@ -1,7 +1,7 @@
 package dev.skein.manager.route.dns;
 
-import dev.skein.model.DnsZone;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
+import dev.skein.model.route.DnsZone;
 import dev.skein.proto.v1.AcmeConfig;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -1,7 +1,7 @@
 package dev.skein.manager.route.dns;
 
 import dev.skein.manager.alert.send.ChannelSender;
-import dev.skein.model.DnsZone;
+import dev.skein.model.route.DnsZone;
 import java.io.IOException;
 import java.util.Map;
 

@@ -1,6 +1,6 @@
 package dev.skein.manager.route.dns;
 
-import dev.skein.model.DnsZone;
+import dev.skein.model.route.DnsZone;
 import java.io.IOException;
 import java.util.regex.Pattern;
 import org.xbill.DNS.DClass;

@@ -1,11 +1,11 @@
 package dev.skein.manager.route.dns;
 
-import static dev.skein.model.InputChecks.require;
+import static dev.skein.common.text.InputChecks.require;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
 import dev.skein.manager.alert.send.ChannelSender;
-import dev.skein.model.DnsZone;
+import dev.skein.model.route.DnsZone;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpRequest;

@@ -1,8 +1,8 @@
 package dev.skein.manager.route.query;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
-import dev.skein.model.Routes;
-import dev.skein.model.Times;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteFailure;

@@ -4,7 +4,7 @@ import dev.skein.manager.member.ca.PemChainReader;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RouteReferences;
-import dev.skein.model.Routes;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.IssuedCertificate;

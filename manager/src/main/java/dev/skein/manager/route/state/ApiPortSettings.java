@@ -1,7 +1,7 @@
 package dev.skein.manager.route.state;
 
-import dev.skein.model.Ports;
-import dev.skein.model.Routes;
+import dev.skein.model.network.Ports;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.ApiSettings;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;

@@ -1,9 +1,9 @@
 package dev.skein.manager.route.state;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.service.state.ServiceStates;
-import dev.skein.model.AuthAddress;
-import dev.skein.model.Defaults;
-import dev.skein.model.Times;
+import dev.skein.model.route.AuthAddress;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
 import java.time.Instant;

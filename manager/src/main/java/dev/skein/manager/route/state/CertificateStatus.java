@@ -1,9 +1,9 @@
 package dev.skein.manager.route.state;
 
-import dev.skein.model.RouteText;
-import dev.skein.model.Routes;
-import dev.skein.model.Times;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
+import dev.skein.common.time.Times;
+import dev.skein.model.route.RouteText;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.IssuedCertificate;
 import dev.skein.proto.v1.Route;

@@ -1,10 +1,10 @@
 package dev.skein.manager.route.state;
 
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.model.ApiToken;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.RouteText;
-import dev.skein.model.Routes;
+import dev.skein.model.access.ApiToken;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.route.RouteText;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Route;

@@ -1,7 +1,7 @@
 package dev.skein.manager.route.state;
 
-import dev.skein.model.RedirectTarget;
-import dev.skein.model.Routes;
+import dev.skein.model.route.RedirectTarget;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Route;
 import dev.skein.state.ClusterState;
 import java.util.List;

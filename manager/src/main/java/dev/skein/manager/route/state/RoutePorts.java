@@ -2,8 +2,8 @@ package dev.skein.manager.route.state;
 
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.TaskChangeRules;
-import dev.skein.model.Ports;
-import dev.skein.model.Routes;
+import dev.skein.model.network.Ports;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;

@@ -1,10 +1,10 @@
 package dev.skein.manager.route.state;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Ports;
-import dev.skein.model.Routes;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.network.Ports;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Protocol;

@@ -1,11 +1,11 @@
 package dev.skein.manager.route.state;
 
-import dev.skein.model.NodeStates;
-import dev.skein.model.RouteText;
-import dev.skein.model.Routes;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
-import dev.skein.model.Vms;
+import dev.skein.common.time.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.route.RouteText;
+import dev.skein.model.route.Routes;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteProbe;
 import dev.skein.proto.v1.RouteProbeResult;

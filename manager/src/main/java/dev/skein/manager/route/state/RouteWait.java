@@ -1,9 +1,9 @@
 package dev.skein.manager.route.state;
 
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Routes;
-import dev.skein.model.Times;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
+import dev.skein.common.time.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Task;

@@ -2,9 +2,9 @@ package dev.skein.manager.route.traefik;
 
 import static java.util.stream.Collectors.joining;
 
-import dev.skein.model.CommaFields;
-import dev.skein.model.LabelRoutes;
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.CommaFields;
+import dev.skein.common.text.LetterCase;
+import dev.skein.model.route.LabelRoutes;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;

@@ -1,6 +1,6 @@
 package dev.skein.manager.route.traefik;
 
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;

@@ -2,7 +2,7 @@ package dev.skein.manager.rpc.auth;
 
 import dev.skein.metrics.LabeledCounter;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.AuditLog;
+import dev.skein.model.access.AuditLog;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;

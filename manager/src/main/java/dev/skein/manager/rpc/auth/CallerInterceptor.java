@@ -1,6 +1,6 @@
 package dev.skein.manager.rpc.auth;
 
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.Principal;

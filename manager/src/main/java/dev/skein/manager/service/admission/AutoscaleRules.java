@@ -3,13 +3,13 @@ package dev.skein.manager.service.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import com.google.protobuf.Duration;
+import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.DurationRules;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.model.Defaults;
-import dev.skein.model.Ports;
-import dev.skein.model.Times;
+import dev.skein.model.network.Ports;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Autoscale;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Route;

@@ -4,9 +4,9 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.FileReference;
-import dev.skein.model.RuntimeKind;
-import dev.skein.model.RuntimeKind.FileArrival;
+import dev.skein.model.service.RuntimeKind;
+import dev.skein.model.service.RuntimeKind.FileArrival;
+import dev.skein.model.task.FileReference;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;

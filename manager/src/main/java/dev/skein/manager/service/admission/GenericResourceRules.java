@@ -6,7 +6,7 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.plan.cluster.FeatureLevelPlanner;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Resources;

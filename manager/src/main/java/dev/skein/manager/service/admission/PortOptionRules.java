@@ -2,11 +2,11 @@ package dev.skein.manager.service.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.net.NumericAddress;
 import dev.skein.manager.floating.state.ClusterFloating;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.Ports;
+import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;

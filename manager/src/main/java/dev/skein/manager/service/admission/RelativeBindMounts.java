@@ -1,6 +1,6 @@
 package dev.skein.manager.service.admission;
 
-import dev.skein.model.Mounts;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.ServiceSpec;

@@ -4,10 +4,10 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Mode;
-import dev.skein.model.Networks;
-import dev.skein.model.RuntimeKind;
-import dev.skein.model.SharedNamespaces;
+import dev.skein.model.network.Networks;
+import dev.skein.model.service.Mode;
+import dev.skein.model.service.RuntimeKind;
+import dev.skein.model.service.SharedNamespaces;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;

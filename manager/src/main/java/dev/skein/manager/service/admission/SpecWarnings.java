@@ -1,11 +1,11 @@
 package dev.skein.manager.service.admission;
 
-import dev.skein.model.Defaults;
-import dev.skein.model.FileReference;
-import dev.skein.model.Mode;
-import dev.skein.model.Mounts;
-import dev.skein.model.Networks;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.network.Networks;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.Mode;
+import dev.skein.model.service.RuntimeKind;
+import dev.skein.model.task.FileReference;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.NetworkAttachmentConfig;

@@ -2,13 +2,13 @@ package dev.skein.manager.service.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.DurationRules;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Defaults;
-import dev.skein.model.ImageName;
-import dev.skein.model.RuntimeKind;
-import dev.skein.model.Times;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.ResourceRequirements;
 import dev.skein.proto.v1.RestartCondition;

@@ -2,7 +2,7 @@ package dev.skein.manager.service.autoscale;
 
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.service.state.ServiceStates;
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Autoscale;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Service;

@@ -1,7 +1,7 @@
 package dev.skein.manager.service.autoscale;
 
-import dev.skein.model.Defaults;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Autoscale;
 import java.time.Duration;
 import java.time.Instant;

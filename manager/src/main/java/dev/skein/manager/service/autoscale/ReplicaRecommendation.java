@@ -1,6 +1,6 @@
 package dev.skein.manager.service.autoscale;
 
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Autoscale;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;

@@ -1,8 +1,8 @@
 package dev.skein.manager.service.autoscale;
 
 import dev.skein.manager.capacity.stats.StatsView;
-import dev.skein.model.NodeStates;
-import dev.skein.model.TaskStates;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceTraffic;

@@ -1,5 +1,6 @@
 package dev.skein.manager.service.query;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.plan.schedule.RequirementsCache;
@@ -16,9 +17,8 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.ConvergenceRules;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.service.ConvergenceRules;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.Service;

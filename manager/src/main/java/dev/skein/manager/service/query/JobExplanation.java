@@ -1,12 +1,12 @@
 package dev.skein.manager.service.query;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.service.reconcile.CronJobPlanner;
 import dev.skein.manager.service.reconcile.GlobalServiceSlots;
 import dev.skein.manager.service.state.JobRuns;
-import dev.skein.model.Defaults;
-import dev.skein.model.Mode;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.Mode;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;

@@ -1,11 +1,11 @@
 package dev.skein.manager.service.query;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.service.state.ServiceStates;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.Service;

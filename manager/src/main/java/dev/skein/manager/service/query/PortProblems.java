@@ -3,7 +3,7 @@ package dev.skein.manager.service.query;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
 import java.util.List;

@@ -1,15 +1,15 @@
 package dev.skein.manager.service.query;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.Defaults;
-import dev.skein.model.Lans;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.network.Lans;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.RestartPolicy;

@@ -4,7 +4,7 @@ import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;

@@ -1,7 +1,7 @@
 package dev.skein.manager.service.reconcile;
 
 import dev.skein.manager.service.state.Slot;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Task;
 import java.util.ArrayList;
 import java.util.BitSet;

@@ -1,5 +1,6 @@
 package dev.skein.manager.service.restart;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
@@ -16,11 +17,10 @@ import dev.skein.manager.vm.plan.VmDrainAction;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.Defaults;
-import dev.skein.model.Mode;
-import dev.skein.model.NodeStates;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.Mode;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;

@@ -1,8 +1,8 @@
 package dev.skein.manager.service.restart;
 
-import dev.skein.model.Backoff;
-import dev.skein.model.Defaults;
-import dev.skein.model.Times;
+import dev.skein.common.time.Backoff;
+import dev.skein.common.time.Times;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.Task;

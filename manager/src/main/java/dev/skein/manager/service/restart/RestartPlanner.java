@@ -1,5 +1,6 @@
 package dev.skein.manager.service.restart;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
@@ -12,9 +13,8 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.Defaults;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -163,7 +163,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
               ? TaskState.TASK_STATE_READY
               : TaskState.TASK_STATE_RUNNING;
       var successor = tasks.successor(service.service(), task, slot, desired, now).build();
-      StandbyPlanner.giveUp(state, task, successor, plan);
+      LostTaskPlanner.giveUp(state, task, successor, plan);
       plan.create(successor);
     }
 

@@ -1,5 +1,6 @@
 package dev.skein.manager.service.restart;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
@@ -11,10 +12,9 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.Defaults;
-import dev.skein.model.SharedNamespaces;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.SharedNamespaces;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;

@@ -1,8 +1,8 @@
 package dev.skein.manager.service.state;
 
-import dev.skein.model.Defaults;
-import dev.skein.model.Mode;
-import dev.skein.model.TaskStates;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.Mode;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;

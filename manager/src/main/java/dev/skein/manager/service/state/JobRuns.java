@@ -1,9 +1,9 @@
 package dev.skein.manager.service.state;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.service.cron.CronSchedule;
-import dev.skein.model.Defaults;
-import dev.skein.model.Mode;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.Mode;
 import dev.skein.proto.v1.JobStatus;
 import dev.skein.proto.v1.ScheduleConcurrency;
 import dev.skein.proto.v1.Service;

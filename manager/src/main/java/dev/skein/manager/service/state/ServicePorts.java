@@ -1,7 +1,7 @@
 package dev.skein.manager.service.state;
 
-import dev.skein.model.Networks;
-import dev.skein.model.Ports;
+import dev.skein.model.network.Networks;
+import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Service;

@@ -1,7 +1,7 @@
 package dev.skein.manager.service.state;
 
-import dev.skein.model.Defaults;
-import dev.skein.model.Vms;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;

@@ -1,10 +1,10 @@
 package dev.skein.manager.service.state;
 
-import dev.skein.model.Defaults;
-import dev.skein.model.LetterCase;
-import dev.skein.model.Networks;
-import dev.skein.model.RuntimeKind;
-import dev.skein.model.Times;
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.time.Times;
+import dev.skein.model.network.Networks;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.GenericResource;

@@ -1,6 +1,6 @@
 package dev.skein.manager.service.state;
 
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpdateState;

@@ -1,7 +1,7 @@
 package dev.skein.manager.service.update;
 
 import dev.skein.manager.service.state.Canary;
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.UpdateConfig;

@@ -1,13 +1,13 @@
 package dev.skein.manager.service.update;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Task;

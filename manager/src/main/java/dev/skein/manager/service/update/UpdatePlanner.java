@@ -1,5 +1,6 @@
 package dev.skein.manager.service.update;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
@@ -15,10 +16,9 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
-import dev.skein.model.LabelRoutes;
-import dev.skein.model.Routes;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.route.LabelRoutes;
+import dev.skein.model.route.Routes;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;

@@ -1,9 +1,9 @@
 package dev.skein.manager.session.dispatch;
 
 import dev.skein.manager.session.network.NetworkFeed;
-import dev.skein.model.Defaults;
-import dev.skein.model.NodeStates;
-import dev.skein.model.TaskStates;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;

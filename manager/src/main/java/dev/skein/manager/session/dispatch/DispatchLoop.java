@@ -1,7 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.UnaryResponse;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.ChangeSet;

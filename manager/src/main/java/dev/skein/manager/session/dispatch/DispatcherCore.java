@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.floating.session.FloatingFeed;
 import dev.skein.manager.image.session.ImageFeed;
 import dev.skein.manager.route.session.RoutingFeed;
@@ -10,9 +11,8 @@ import dev.skein.manager.tunnel.session.TunnelFeed;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.manager.volume.session.VolumeFeed;
-import dev.skein.model.Defaults;
-import dev.skein.model.RootCertificates;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.RootCertificates;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Cluster;

@@ -1,6 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;

@@ -1,12 +1,12 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.common.net.NumericAddress;
+import dev.skein.common.time.Times;
 import dev.skein.manager.session.network.PeerAddressConflicts;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
-import dev.skein.model.Defaults;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.NodeStates;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Feature;

@@ -1,18 +1,18 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.model.ApiToken;
-import dev.skein.model.Defaults;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.NodeStates;
-import dev.skein.model.OlderProxies;
-import dev.skein.model.Ports;
-import dev.skein.model.Routes;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.access.ApiToken;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.network.Ports;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.route.OlderProxies;
+import dev.skein.model.route.Routes;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HealthState;

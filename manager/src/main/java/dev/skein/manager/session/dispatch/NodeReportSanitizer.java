@@ -1,12 +1,12 @@
 package dev.skein.manager.session.dispatch;
 
 import com.google.protobuf.ByteString;
+import dev.skein.common.net.NumericAddress;
+import dev.skein.common.time.Times;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.vm.session.VmReportSanitizer;
 import dev.skein.manager.volume.session.VolumeReportSanitizer;
-import dev.skein.model.Lans;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.Times;
+import dev.skein.model.network.Lans;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.ContainerNetwork;
 import dev.skein.proto.v1.ContainerStatus;

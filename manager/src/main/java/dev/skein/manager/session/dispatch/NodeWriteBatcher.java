@@ -1,7 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.model.Backoff;
-import dev.skein.model.Times;
+import dev.skein.common.time.Backoff;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Node;
 import dev.skein.state.ChangeSets;

@@ -1,10 +1,10 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.feed.ReportSanitizer;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;

@@ -1,7 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.TaskStatusChange;

@@ -1,7 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.session.feed.ReportSanitizer;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.NodeOutlook;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;

@@ -1,6 +1,7 @@
 package dev.skein.manager.session.exec;
 
 import com.google.protobuf.Empty;
+import dev.skein.common.text.UserText;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.leader.LeaderRoutine;
@@ -12,10 +13,9 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.feed.NodeSender;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Principals;
-import dev.skein.model.RuntimeKind;
-import dev.skein.model.UserText;
+import dev.skein.model.access.Principals;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.ExecGrpc;

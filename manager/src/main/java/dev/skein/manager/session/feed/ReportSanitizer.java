@@ -3,7 +3,7 @@ package dev.skein.manager.session.feed;
 import com.google.errorprone.annotations.FormatMethod;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Timestamp;
-import dev.skein.model.Ports;
+import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;

@@ -1,7 +1,7 @@
 package dev.skein.manager.session.feed;
 
-import dev.skein.model.FileReference;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.FileReference;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AssignedFiles;
 import dev.skein.proto.v1.Assignments;
 import dev.skein.proto.v1.Config;

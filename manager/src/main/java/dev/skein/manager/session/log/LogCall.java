@@ -1,8 +1,8 @@
 package dev.skein.manager.session.log;
 
 import com.google.protobuf.Timestamp;
-import dev.skein.model.LogPositions;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.log.LogPositions;
 import dev.skein.proto.v1.LogOptions;
 import dev.skein.proto.v1.LogSubscription;
 import dev.skein.proto.v1.LogsRequest;

@@ -1,6 +1,6 @@
 package dev.skein.manager.session.log;
 
-import dev.skein.model.LogSearches;
+import dev.skein.model.log.LogSearches;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;

@@ -1,7 +1,7 @@
 package dev.skein.manager.session.log;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.LogsResponse;
 import java.time.Duration;

@@ -1,10 +1,10 @@
 package dev.skein.manager.session.network;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.NodeStates;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.Times;
+import dev.skein.common.net.NumericAddress;
+import dev.skein.common.time.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.Node;

@@ -5,11 +5,11 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_DEPLOYMENT_FAILED;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_STARTING;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.stack.StackViews;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackRevision;

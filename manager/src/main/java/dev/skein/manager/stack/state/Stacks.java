@@ -1,7 +1,7 @@
 package dev.skein.manager.stack.state;
 
 import com.google.protobuf.Message;
-import dev.skein.model.FileReference;
+import dev.skein.model.task.FileReference;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DeploymentState;

@@ -1,11 +1,11 @@
 package dev.skein.manager.tunnel.plan;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.tunnel.state.TunnelProgress;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.state.ClusterState;
 import java.time.Instant;

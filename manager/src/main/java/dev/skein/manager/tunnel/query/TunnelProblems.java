@@ -1,11 +1,11 @@
 package dev.skein.manager.tunnel.query;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.tunnel.state.TunnelProgress;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Problem;

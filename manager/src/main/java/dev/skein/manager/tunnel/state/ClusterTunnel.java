@@ -1,9 +1,9 @@
 package dev.skein.manager.tunnel.state;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Ports;
-import dev.skein.model.Tunnels;
+import dev.skein.model.network.Ports;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.PortConfig;

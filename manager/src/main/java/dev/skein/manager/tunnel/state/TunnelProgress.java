@@ -2,8 +2,8 @@ package dev.skein.manager.tunnel.state;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.session.network.PeerAddressConflicts;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Tunnels;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.state.ClusterState;

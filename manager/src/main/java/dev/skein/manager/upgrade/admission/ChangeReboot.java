@@ -4,6 +4,7 @@ import static dev.skein.proto.v1.RebootState.REBOOT_STATE_FAILED;
 import static dev.skein.proto.v1.RebootState.REBOOT_STATE_STOPPED;
 import static dev.skein.proto.v1.RebootState.REBOOT_STATE_WAITING;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.node.NodeNames;
@@ -14,8 +15,7 @@ import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.volume.admission.MountWarnings;
 import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Reboot;
 import dev.skein.proto.v1.RebootRequest;

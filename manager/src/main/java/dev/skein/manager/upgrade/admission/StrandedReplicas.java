@@ -1,5 +1,6 @@
 package dev.skein.manager.upgrade.admission;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.SlotHistory;
@@ -11,9 +12,8 @@ import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.Mode;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.service.Mode;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;

@@ -3,13 +3,13 @@ package dev.skein.manager.upgrade.admission;
 import static dev.skein.proto.v1.UpgradeState.UPGRADE_STATE_PREPARING;
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_WAITING;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.upgrade.state.Upgrades;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Upgrade;
 import dev.skein.proto.v1.UpgradeRequest;
 import dev.skein.state.ChangeSets;

@@ -5,8 +5,8 @@ import static dev.skein.proto.v1.NodeAvailability.NODE_AVAILABILITY_DRAIN;
 import static dev.skein.proto.v1.NodeAvailability.NODE_AVAILABILITY_PAUSE;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Problem;

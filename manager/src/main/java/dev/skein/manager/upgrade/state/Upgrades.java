@@ -6,7 +6,7 @@ import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_INSTALLING;
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_KEEPING;
 import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_REVERTING;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Upgrade;
 import dev.skein.proto.v1.UpgradeStep;

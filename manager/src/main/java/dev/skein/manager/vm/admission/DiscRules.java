@@ -5,9 +5,9 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Discs;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.ImageName;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.vm.Discs;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.state.ClusterState;

@@ -4,10 +4,10 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.ImageName;
-import dev.skein.model.RuntimeKind;
-import dev.skein.model.Vms;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.service.RuntimeKind;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.ServiceSpec;

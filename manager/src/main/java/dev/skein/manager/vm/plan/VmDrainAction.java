@@ -1,11 +1,11 @@
 package dev.skein.manager.vm.plan;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.Defaults;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;

@@ -1,9 +1,9 @@
 package dev.skein.manager.vm.session;
 
 import dev.skein.manager.session.feed.ReportSanitizer;
-import dev.skein.model.ImageName;
-import dev.skein.model.Mounts;
-import dev.skein.model.Vms;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.vm.Vms;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.GuestReport;
 import dev.skein.proto.v1.KeptDisk;
 import dev.skein.proto.v1.VmCard;

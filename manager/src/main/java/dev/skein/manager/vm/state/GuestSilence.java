@@ -2,9 +2,9 @@ package dev.skein.manager.vm.state;
 
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.Discs;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Vms;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.Discs;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.CardReport;
 import dev.skein.proto.v1.CardReport.State;
 import dev.skein.proto.v1.DiskBus;

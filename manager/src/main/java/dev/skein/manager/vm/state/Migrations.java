@@ -2,8 +2,8 @@ package dev.skein.manager.vm.state;
 
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.NodeStates;
-import dev.skein.model.TaskStates;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobType;

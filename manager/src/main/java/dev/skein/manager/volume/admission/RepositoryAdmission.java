@@ -10,7 +10,7 @@ import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.RepositoryCheck;
+import dev.skein.model.volume.RepositoryCheck;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.Service;

@@ -1,16 +1,16 @@
 package dev.skein.manager.volume.admission;
 
+import dev.skein.common.time.GoDuration;
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.Defaults;
-import dev.skein.model.GoDuration;
-import dev.skein.model.Mode;
-import dev.skein.model.Networks;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.model.network.Networks;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.Mode;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.state.ClusterState;

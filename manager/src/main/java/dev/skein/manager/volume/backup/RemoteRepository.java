@@ -1,14 +1,14 @@
 package dev.skein.manager.volume.backup;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.plan.MoveTargets;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.RepositoryCredentials;
-import dev.skein.model.NodeStates;
-import dev.skein.model.RepositoryLocation;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.volume.RepositoryLocation;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.SnapshotList;

@@ -1,12 +1,12 @@
 package dev.skein.manager.volume.backup;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.RepositoryHealth;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.VolumeQuestion;
 import dev.skein.state.ChangeSets;

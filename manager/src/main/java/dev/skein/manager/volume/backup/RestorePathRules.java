@@ -3,11 +3,11 @@ package dev.skein.manager.volume.backup;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
+import dev.skein.common.text.UserText;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.SeedManifests;
-import dev.skein.model.UserText;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.stack.SeedManifests;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RestoreVolumeRequest;

@@ -3,12 +3,12 @@ package dev.skein.manager.volume.backup;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.notFound;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
-import dev.skein.model.AnonymousVolumes;
-import dev.skein.model.Times;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.VolumeSnapshot;
 import dev.skein.state.ClusterState;
 import java.time.Instant;

@@ -14,7 +14,7 @@ import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.BackupVolumeRequest;
 import dev.skein.proto.v1.Change;

@@ -1,8 +1,8 @@
 package dev.skein.manager.volume.lease;
 
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.NodeStates;
-import dev.skein.model.StandbySettings;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.RenewalRequest;
 import dev.skein.state.ClusterState;

@@ -3,14 +3,14 @@ package dev.skein.manager.volume.plan;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Mounts;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.VolumeCheckpoint;

@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.plan;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
@@ -13,9 +14,8 @@ import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.NodeStates;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Task;

@@ -1,6 +1,7 @@
 package dev.skein.manager.volume.plan;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.upgrade.state.Reboots;
@@ -8,10 +9,9 @@ import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.NodeStates;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;

@@ -1,12 +1,12 @@
 package dev.skein.manager.volume.plan;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;

@@ -5,7 +5,7 @@ import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.NodeStates;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;

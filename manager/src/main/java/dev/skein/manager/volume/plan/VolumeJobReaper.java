@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.plan;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
@@ -7,8 +8,7 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;

@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.plan;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServiceStates;
@@ -8,11 +9,10 @@ import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.AnonymousVolumes;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.NodeStates;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;

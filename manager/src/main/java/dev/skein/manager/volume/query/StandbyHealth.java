@@ -1,12 +1,12 @@
 package dev.skein.manager.volume.query;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.plan.StandbyTargets;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.StandbyText;
-import dev.skein.model.Times;
+import dev.skein.model.volume.StandbyText;
 import dev.skein.proto.v1.StandbyStatus;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeProgress;

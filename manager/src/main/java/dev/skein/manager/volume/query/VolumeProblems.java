@@ -6,6 +6,7 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_REPOSITORY_FAILING;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_VOLUME_JOB_STUCK;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
@@ -13,8 +14,7 @@ import dev.skein.manager.volume.plan.DrainMovePlanner;
 import dev.skein.manager.volume.state.RepositoryHealth;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.VolumeJob;

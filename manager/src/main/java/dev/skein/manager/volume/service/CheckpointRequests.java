@@ -3,6 +3,7 @@ package dev.skein.manager.volume.service;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.notFound;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.node.NodeNames;
@@ -12,7 +13,6 @@ import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.CheckpointList;
 import dev.skein.proto.v1.CheckpointVolumeRequest;

@@ -19,7 +19,7 @@ import dev.skein.manager.volume.query.StandbyHealth;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.BindQuery;
 import dev.skein.proto.v1.BindReport;
 import dev.skein.proto.v1.CheckpointList;

@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.service;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.rpc.Rejection;
@@ -8,10 +9,9 @@ import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.manager.volume.state.VolumeReferences;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Mounts;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;

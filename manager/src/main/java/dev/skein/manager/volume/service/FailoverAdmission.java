@@ -8,7 +8,7 @@ import dev.skein.manager.volume.plan.FailoverRules;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.NodeStates;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.FailoverVolumeRequest;
 import dev.skein.proto.v1.Node;

@@ -3,12 +3,12 @@ package dev.skein.manager.volume.service;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.VolumeJobRules;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.StoredVolume;
 import dev.skein.proto.v1.VolumeInventory;

@@ -1,12 +1,12 @@
 package dev.skein.manager.volume.service;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.StandbyText;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.StandbySettings;
+import dev.skein.model.volume.StandbyText;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeJob;

@@ -1,13 +1,13 @@
 package dev.skein.manager.volume.service;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.volume.query.StandbyHealth;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RetiredVolume;

@@ -3,6 +3,7 @@ package dev.skein.manager.volume.session;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import com.google.protobuf.Empty;
+import dev.skein.common.time.GoDuration;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
@@ -10,8 +11,7 @@ import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.feed.NodeSender;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.session.feed.RequestBroker;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.GoDuration;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;

@@ -1,11 +1,11 @@
 package dev.skein.manager.volume.session;
 
 import com.google.protobuf.Duration;
+import dev.skein.common.time.Times;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.vm.state.Migrations;
-import dev.skein.model.Mounts;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.model.volume.Mounts;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.NodeVolumeNames;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobType;

@@ -1,12 +1,12 @@
 package dev.skein.manager.volume.session;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.BackupSettings;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.volume.BackupSettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Task;

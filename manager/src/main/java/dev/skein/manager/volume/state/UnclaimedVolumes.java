@@ -1,16 +1,16 @@
 package dev.skein.manager.volume.state;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeLocator.Home;
-import dev.skein.model.AnonymousVolumes;
-import dev.skein.model.Mode;
-import dev.skein.model.NodePaths;
-import dev.skein.model.NodeStates;
-import dev.skein.model.SharedVolumes;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.Mode;
+import dev.skein.model.stack.SharedVolumes;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Service;

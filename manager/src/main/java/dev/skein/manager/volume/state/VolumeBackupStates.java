@@ -1,8 +1,8 @@
 package dev.skein.manager.volume.state;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.common.time.Times;
 import dev.skein.manager.service.cron.CronSchedule;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Schedule;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;

@@ -1,8 +1,8 @@
 package dev.skein.manager.volume.state;
 
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;

@@ -2,9 +2,9 @@ package dev.skein.manager.volume.state;
 
 import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.AnonymousVolumes;
-import dev.skein.model.NodePaths;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;

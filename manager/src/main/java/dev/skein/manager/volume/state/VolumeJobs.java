@@ -1,13 +1,13 @@
 package dev.skein.manager.volume.state;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.Defaults;
-import dev.skein.model.NodeStates;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;

@@ -2,12 +2,12 @@ package dev.skein.manager.volume.state;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.AnonymousVolumes;
-import dev.skein.model.Mounts;
-import dev.skein.model.NodePaths;
-import dev.skein.model.NodeStates;
-import dev.skein.model.RuntimeKind;
-import dev.skein.model.TaskStates;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.RuntimeKind;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.volume.Mounts;
+import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;

@@ -2,8 +2,8 @@ package dev.skein.manager.volume.state;
 
 import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.AnonymousVolumes;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;

@@ -1,8 +1,8 @@
 package dev.skein.manager.volume.state;
 
-import dev.skein.model.NodeStates;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.StandbyConfig;

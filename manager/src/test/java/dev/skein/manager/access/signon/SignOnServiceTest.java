@@ -28,7 +28,7 @@ import dev.skein.manager.admission.Specs;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.OidcSettings;
 import dev.skein.proto.v1.SignOnAttempt;

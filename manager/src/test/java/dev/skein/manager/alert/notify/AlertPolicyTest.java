@@ -6,8 +6,8 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_REPLICAS_FAILING;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_ROUTE_UNANSWERED;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.AlertMessage;
 import dev.skein.proto.v1.Condition;

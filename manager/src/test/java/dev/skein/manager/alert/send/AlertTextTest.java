@@ -6,7 +6,7 @@ import static dev.skein.manager.alert.send.Samples.nodeDown;
 import static dev.skein.manager.alert.send.Samples.service;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import org.junit.jupiter.api.Test;
 
 class AlertTextTest {

@@ -1,7 +1,7 @@
 package dev.skein.manager.alert.send;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.AlertChannelSpec;
 import dev.skein.proto.v1.AlertFormat;
 import dev.skein.proto.v1.AlertMessage;

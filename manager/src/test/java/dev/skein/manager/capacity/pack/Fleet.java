@@ -1,9 +1,9 @@
 package dev.skein.manager.capacity.pack;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.plan.World;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Consolidation;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.manager.capacity.usage.UsageSummary;
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.plan.World;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Amounts;
 import dev.skein.proto.v1.CapacityReport;
 import dev.skein.proto.v1.NodeAvailability;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.plan.World;
-import dev.skein.model.UsageMetric;
+import dev.skein.model.capacity.UsageMetric;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
 import dev.skein.state.ChangeSets;

@@ -6,13 +6,13 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.crypto.Sha256;
+import dev.skein.common.time.Times;
 import dev.skein.manager.image.admission.ImageAdmission;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Sha256;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Holding;
 import dev.skein.proto.v1.HoldingReport;

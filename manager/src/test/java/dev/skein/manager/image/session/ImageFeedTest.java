@@ -3,7 +3,7 @@ package dev.skein.manager.image.session;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.session.dispatch.DispatchWorld;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.HolderState;

@@ -2,7 +2,7 @@ package dev.skein.manager.image.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.RegistryAuths;
+import dev.skein.model.image.RegistryAuths;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.Service;

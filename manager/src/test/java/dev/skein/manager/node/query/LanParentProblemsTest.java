@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.state.Observation;
-import dev.skein.model.Lans;
+import dev.skein.model.network.Lans;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NodeInterface;
 import dev.skein.proto.v1.NodeState;

@@ -8,7 +8,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.Planner;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.TaskState;

@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import dev.skein.common.net.OutboundProxies;
 import dev.skein.manager.member.ca.InternalRouteCa;
 import dev.skein.manager.route.acme.AcmeFailure.Kind;
 import dev.skein.manager.route.acme.AcmeServer.Hint;
-import dev.skein.model.OutboundProxies;
 import dev.skein.proto.v1.AcmeAccount;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.IssuedCertificate;

@@ -2,10 +2,10 @@ package dev.skein.manager.route.acme;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.member.ca.Pem;
 import dev.skein.manager.route.acme.AcmeFailure.Kind;
 import dev.skein.manager.route.acme.AcmeServer.Hint;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.RouteTls;
 import java.time.Duration;
 import java.time.Instant;

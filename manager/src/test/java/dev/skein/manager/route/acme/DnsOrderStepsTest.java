@@ -3,9 +3,9 @@ package dev.skein.manager.route.acme;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.route.acme.AcmeFailure.Kind;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.Times;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;

@@ -4,10 +4,10 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.skein.common.time.Times;
 import dev.skein.manager.member.ca.InternalRouteCa;
 import dev.skein.manager.member.ca.Pem;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;

@@ -9,7 +9,7 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
-import dev.skein.model.DnsZone;
+import dev.skein.model.route.DnsZone;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -3,14 +3,14 @@ package dev.skein.manager.route.query;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.RouteText;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.NodeStats;

@@ -3,14 +3,14 @@ package dev.skein.manager.route.query;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.query.ClusterMetrics;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Change;

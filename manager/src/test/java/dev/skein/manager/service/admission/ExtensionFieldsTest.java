@@ -4,8 +4,8 @@ import static dev.skein.manager.plan.World.restartPolicy;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.TextFormat;
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Autoscale;
 import dev.skein.proto.v1.EndpointSpec;
 import dev.skein.proto.v1.NodeSpec;

@@ -2,7 +2,7 @@ package dev.skein.manager.service.autoscale;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.Autoscale;
 import java.time.Duration;
 import java.time.Instant;

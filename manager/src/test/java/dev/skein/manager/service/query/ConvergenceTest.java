@@ -10,9 +10,9 @@ import static dev.skein.proto.v1.ConvergenceState.CONVERGENCE_STATE_VERIFYING;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
-import dev.skein.model.ConvergenceRules;
-import dev.skein.model.Times;
+import dev.skein.model.service.ConvergenceRules;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.FailureAction;

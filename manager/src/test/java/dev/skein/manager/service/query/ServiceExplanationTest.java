@@ -5,8 +5,8 @@ import static dev.skein.manager.plan.World.reservations;
 import static dev.skein.manager.plan.World.restartPolicy;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.ExplainServiceResponse;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.Health;

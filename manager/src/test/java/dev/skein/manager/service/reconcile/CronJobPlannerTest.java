@@ -2,9 +2,9 @@ package dev.skein.manager.service.reconcile;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.service.state.JobRuns;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.GlobalJob;
 import dev.skein.proto.v1.JobStatus;
 import dev.skein.proto.v1.NodeState;

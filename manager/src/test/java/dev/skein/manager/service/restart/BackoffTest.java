@@ -3,8 +3,8 @@ package dev.skein.manager.service.restart;
 import static dev.skein.manager.plan.World.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.TaskState;
 import java.time.Duration;

@@ -5,10 +5,10 @@ import static dev.skein.manager.plan.World.reservations;
 import static dev.skein.manager.plan.World.restartPolicy;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
-import dev.skein.model.Defaults;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.GlobalMode;
 import dev.skein.proto.v1.NodeAvailability;

@@ -6,13 +6,13 @@ import static dev.skein.proto.v1.NodeState.NODE_STATE_READY;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.NodeStates;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Cluster;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.Restarting;
 import dev.skein.proto.v1.TaskState;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
 import dev.skein.manager.session.feed.AssignmentBuilder;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.DriverConfig;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.state.ChangeSets;

@@ -16,11 +16,11 @@ import static dev.skein.proto.v1.TaskState.TASK_STATE_STARTING;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.session.feed.ReportSanitizer;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.NodeStates;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Assignments;

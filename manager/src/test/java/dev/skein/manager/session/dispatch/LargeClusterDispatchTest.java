@@ -7,8 +7,8 @@ import static dev.skein.proto.v1.TaskState.TASK_STATE_RUNNING;
 import static dev.skein.proto.v1.TaskState.TASK_STATE_SHUTDOWN;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Networks;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.MeshEndpoint;

@@ -3,8 +3,8 @@ package dev.skein.manager.session.dispatch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Networks;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Change;

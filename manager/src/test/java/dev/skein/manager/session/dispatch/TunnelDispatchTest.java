@@ -6,8 +6,8 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Tunnels;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Cluster;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.google.protobuf.ByteString;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.auth.Caller;
-import dev.skein.model.Principals;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.ExecGrpc;
 import dev.skein.proto.v1.ExecInput;
 import dev.skein.proto.v1.ExecOutput;

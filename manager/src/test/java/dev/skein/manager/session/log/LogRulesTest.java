@@ -3,8 +3,8 @@ package dev.skein.manager.session.log;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import dev.skein.model.LogSearches;
-import dev.skein.model.LogSettingRules;
+import dev.skein.model.log.LogSearches;
+import dev.skein.model.log.LogSettingRules;
 import dev.skein.proto.v1.LogPattern;
 import dev.skein.proto.v1.LogSettings;
 import java.util.List;

@@ -12,7 +12,7 @@ import dev.skein.manager.service.query.Convergence;
 import dev.skein.manager.service.query.ServiceCondition;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.volume.plan.VmWorld;
-import dev.skein.model.Discs;
+import dev.skein.model.vm.Discs;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ExplainServiceResponse;

@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.TextFormat;
+import dev.skein.common.time.Times;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.plan.VolumeWorld;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.CreateObjectRequest;

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.TextFormat;
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
 import dev.skein.manager.volume.state.VolumeGroup;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupContents;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.RestoreVolumeRequest;

@@ -11,11 +11,11 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_DONE;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.NodeStatus;
 import dev.skein.proto.v1.RenewalRequest;

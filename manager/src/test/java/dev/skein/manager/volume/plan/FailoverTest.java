@@ -15,14 +15,14 @@ import static dev.skein.proto.v1.VolumeJobType.VOLUME_JOB_TYPE_MOVE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.NodeStates;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.RebootState;
 import dev.skein.proto.v1.ServiceSpec;

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.capacity.admission.RearrangeAdmission;
 import dev.skein.manager.capacity.pack.ReservationPacking;
@@ -18,8 +19,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.NodeAvailability;

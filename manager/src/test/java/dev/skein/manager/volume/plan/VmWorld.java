@@ -9,7 +9,7 @@ import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.FeatureLevels;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.ServiceSpec;

@@ -15,6 +15,7 @@ import static dev.skein.proto.v1.VolumeJobType.VOLUME_JOB_TYPE_RESTORE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.World;
@@ -22,7 +23,6 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.RestoreRequest;

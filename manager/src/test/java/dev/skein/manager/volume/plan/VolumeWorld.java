@@ -3,13 +3,13 @@ package dev.skein.manager.volume.plan;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.MountType;

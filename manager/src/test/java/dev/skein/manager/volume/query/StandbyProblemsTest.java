@@ -8,6 +8,7 @@ import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.problem.ProblemFinder;
@@ -20,7 +21,6 @@ import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Problem;

@@ -5,6 +5,7 @@ import static java.time.Duration.ofHours;
 import static java.time.Duration.ofMinutes;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.dashboard.ViewFixture;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.state.Observation;
@@ -16,7 +17,6 @@ import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Problem;

@@ -8,13 +8,13 @@ import static dev.skein.proto.v1.VolumeJobType.VOLUME_JOB_TYPE_MOVE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.CheckpointVolumeRequest;
 import dev.skein.proto.v1.ClusterVolumeQuery;
 import dev.skein.proto.v1.NodeState;

@@ -4,11 +4,11 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.volume.session.VolumeQueries;
-import dev.skein.model.Principals;
-import dev.skein.model.Times;
+import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterVolumeList;

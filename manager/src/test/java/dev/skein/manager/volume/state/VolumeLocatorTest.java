@@ -2,6 +2,7 @@ package dev.skein.manager.volume.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.capacity.pack.ReservationPacking;
 import dev.skein.manager.mutation.Mutation;
@@ -11,8 +12,7 @@ import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.Convergence;
 import dev.skein.manager.volume.plan.VolumeClaimPlanner;
-import dev.skein.model.FeatureLevels;
-import dev.skein.model.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;

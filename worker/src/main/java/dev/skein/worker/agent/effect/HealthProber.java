@@ -1,9 +1,9 @@
 package dev.skein.worker.agent.effect;
 
 import dev.skein.host.net.Namespace;
-import dev.skein.model.Networks;
-import dev.skein.model.Ports;
-import dev.skein.model.TaskStates;
+import dev.skein.model.network.Networks;
+import dev.skein.model.network.Ports;
+import dev.skein.model.task.TaskStates;
 import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;

@@ -1,6 +1,6 @@
 package dev.skein.worker.agent.effect;
 
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.proto.v1.AssignedTask;

@@ -1,8 +1,8 @@
 package dev.skein.worker.agent.effect;
 
 import com.google.protobuf.InvalidProtocolBufferException;
-import dev.skein.model.Defaults;
-import dev.skein.model.TaskImages;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskImages;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.overlay.TaskNetwork;

@@ -1,6 +1,6 @@
 package dev.skein.worker.agent.effect;
 
-import dev.skein.model.LetterCase;
+import dev.skein.common.text.LetterCase;
 import dev.skein.proto.v1.Task;
 import dev.skein.worker.agent.task.WorkerTask;
 import java.util.LinkedHashMap;

@@ -1,7 +1,7 @@
 package dev.skein.worker.agent.health;
 
-import dev.skein.model.Defaults;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.ContainerSpec;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;

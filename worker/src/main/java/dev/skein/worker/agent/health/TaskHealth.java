@@ -1,6 +1,6 @@
 package dev.skein.worker.agent.health;
 
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.HealthState;
 import java.time.Duration;

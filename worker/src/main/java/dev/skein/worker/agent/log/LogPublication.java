@@ -1,6 +1,6 @@
 package dev.skein.worker.agent.log;
 
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.LogOrigin;

@@ -1,7 +1,7 @@
 package dev.skein.worker.agent.log;
 
-import dev.skein.model.LogSearches;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.log.LogSearches;
 import dev.skein.proto.v1.KeptLog;
 import dev.skein.proto.v1.LogOrigin;
 import dev.skein.proto.v1.LogSubscription;

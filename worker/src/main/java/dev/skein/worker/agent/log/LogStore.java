@@ -1,8 +1,8 @@
 package dev.skein.worker.agent.log;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.file.FileTree;
-import dev.skein.model.LogSettingRules;
-import dev.skein.model.Times;
+import dev.skein.model.log.LogSettingRules;
 import dev.skein.proto.v1.LogSettings;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.TaskRuntime;

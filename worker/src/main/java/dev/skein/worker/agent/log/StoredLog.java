@@ -1,7 +1,7 @@
 package dev.skein.worker.agent.log;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.file.ChecksummedFile;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.KeptLog;
 import dev.skein.proto.v1.LogOrigin;
 import dev.skein.worker.agent.task.WorkerTask;

@@ -1,11 +1,11 @@
 package dev.skein.worker.agent.mesh;
 
+import dev.skein.common.time.Times;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
-import dev.skein.model.Ports;
-import dev.skein.model.Times;
+import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;

@@ -1,6 +1,6 @@
 package dev.skein.worker.agent.session;
 
-import dev.skein.model.Backoff;
+import dev.skein.common.time.Backoff;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;

@@ -1,7 +1,7 @@
 package dev.skein.worker.agent.task;
 
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerStatus;
 import dev.skein.proto.v1.RouteProbe;

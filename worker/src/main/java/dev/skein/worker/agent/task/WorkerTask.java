@@ -1,8 +1,8 @@
 package dev.skein.worker.agent.task;
 
-import dev.skein.model.Defaults;
-import dev.skein.model.TaskStates;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.Healthcheck;

@@ -1,9 +1,9 @@
 package dev.skein.worker.image.registry;
 
-import dev.skein.model.ImageName;
-import dev.skein.model.PemKeyReader;
-import dev.skein.model.SystemAuthorities;
-import dev.skein.model.TextFile;
+import dev.skein.common.crypto.PemKeyReader;
+import dev.skein.common.crypto.SystemAuthorities;
+import dev.skein.common.file.TextFile;
+import dev.skein.model.image.ImageName;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;

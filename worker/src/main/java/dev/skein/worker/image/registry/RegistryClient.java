@@ -1,6 +1,6 @@
 package dev.skein.worker.image.registry;
 
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Blob;
 import java.io.IOException;
 import java.io.InputStream;

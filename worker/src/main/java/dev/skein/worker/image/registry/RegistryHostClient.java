@@ -1,8 +1,8 @@
 package dev.skein.worker.image.registry;
 
-import dev.skein.model.ImageName;
-import dev.skein.model.OutboundProxies;
-import dev.skein.model.RegistryAuths;
+import dev.skein.common.net.OutboundProxies;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.image.RegistryAuths;
 import dev.skein.proto.v1.RegistryAuth;
 import java.io.IOException;
 import java.net.URI;

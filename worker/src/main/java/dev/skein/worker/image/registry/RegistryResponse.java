@@ -1,7 +1,7 @@
 package dev.skein.worker.image.registry;
 
 import com.google.gson.JsonParser;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;

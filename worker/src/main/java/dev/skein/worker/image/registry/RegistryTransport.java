@@ -1,6 +1,6 @@
 package dev.skein.worker.image.registry;
 
-import dev.skein.model.OutboundProxies;
+import dev.skein.common.net.OutboundProxies;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.ConnectException;

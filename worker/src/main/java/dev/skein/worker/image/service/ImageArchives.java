@@ -6,7 +6,7 @@ import dev.skein.host.oci.Blob;
 import dev.skein.host.oci.NodeImages;
 import dev.skein.host.oci.PackedImage;
 import dev.skein.host.oci.SpoolFiles;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import dev.skein.worker.containerd.ContainerdException;
 import dev.skein.worker.image.registry.ImageSource;
 import dev.skein.worker.image.registry.RegistryClient;

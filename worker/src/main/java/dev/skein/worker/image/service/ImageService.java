@@ -1,6 +1,6 @@
 package dev.skein.worker.image.service;
 
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.ImageInfo;
 import dev.skein.proto.v1.ImageList;
 import dev.skein.proto.v1.ImageQuery;

@@ -2,8 +2,8 @@ package dev.skein.worker.image.store;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.model.ImageFilter;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageFilter;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.ImageInfo;
 import dev.skein.proto.v1.ImageRemoval;

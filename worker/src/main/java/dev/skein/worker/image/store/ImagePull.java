@@ -6,7 +6,7 @@ import dev.skein.containerd.ApplyResponse;
 import dev.skein.containerd.CommitSnapshotRequest;
 import dev.skein.containerd.Descriptor;
 import dev.skein.containerd.LeaseResource;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import dev.skein.worker.containerd.Containerd;
 import dev.skein.worker.containerd.ContainerdException;
 import dev.skein.worker.image.registry.ImageSource;

@@ -2,6 +2,7 @@ package dev.skein.worker.image.store;
 
 import com.google.gson.JsonObject;
 import com.google.protobuf.Message;
+import dev.skein.common.time.Times;
 import dev.skein.containerd.Container;
 import dev.skein.containerd.Descriptor;
 import dev.skein.containerd.GetImageResponse;
@@ -11,8 +12,7 @@ import dev.skein.containerd.ListRequest;
 import dev.skein.containerd.PluginsResponse;
 import dev.skein.containerd.SnapshotUsage;
 import dev.skein.host.file.DiskSpace;
-import dev.skein.model.ImageName;
-import dev.skein.model.Times;
+import dev.skein.model.image.ImageName;
 import dev.skein.worker.containerd.Containerd;
 import dev.skein.worker.containerd.ContainerdException;
 import io.grpc.Status;

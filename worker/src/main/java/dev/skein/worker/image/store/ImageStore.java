@@ -1,7 +1,7 @@
 package dev.skein.worker.image.store;
 
 import dev.skein.containerd.CreateLeaseRequest;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Location;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.worker.containerd.Containerd;

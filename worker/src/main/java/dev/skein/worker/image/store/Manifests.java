@@ -4,7 +4,7 @@ import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import dev.skein.containerd.Descriptor;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Platform;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -1,7 +1,7 @@
 package dev.skein.worker.image.store;
 
 import com.google.gson.JsonObject;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Platform;
 import dev.skein.worker.image.store.Manifests.Entry;
 import java.io.IOException;

@@ -4,7 +4,7 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
 import com.google.protobuf.ByteString;
 import dev.skein.containerd.Descriptor;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.ResolvedImage;
 import dev.skein.worker.image.registry.ImageSource;

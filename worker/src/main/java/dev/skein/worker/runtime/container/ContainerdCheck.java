@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime.container;
 
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.Capability;
 
 /// Tries containerd for a node that has no runtime yet.

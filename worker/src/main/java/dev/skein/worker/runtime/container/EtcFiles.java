@@ -1,8 +1,8 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.host.process.ProcFs;
-import dev.skein.model.ContainerSettingRules;
-import dev.skein.model.Networks;
+import dev.skein.model.container.ContainerSettingRules;
+import dev.skein.model.network.Networks;
 import dev.skein.overlay.dns.ResolverOptions;
 import dev.skein.overlay.wiring.Uplinks;
 import dev.skein.proto.v1.ContainerSpec;

@@ -3,7 +3,7 @@ package dev.skein.worker.runtime.container;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.MountSpec;

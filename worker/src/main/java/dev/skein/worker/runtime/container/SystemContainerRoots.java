@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.container;
 
 import dev.skein.containerd.Mount;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.runtime.RuntimeDependencies;

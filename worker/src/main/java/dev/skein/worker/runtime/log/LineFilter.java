@@ -2,7 +2,7 @@ package dev.skein.worker.runtime.log;
 
 import com.google.protobuf.ByteString;
 import com.google.re2j.Pattern;
-import dev.skein.model.LogSearches;
+import dev.skein.model.log.LogSearches;
 import dev.skein.proto.v1.LogPattern;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;

@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.log;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.LogLine;
 import java.time.Instant;
 

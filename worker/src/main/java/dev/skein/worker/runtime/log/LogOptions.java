@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime.log;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import java.time.Instant;
 import java.util.EnumSet;
 import java.util.Map;

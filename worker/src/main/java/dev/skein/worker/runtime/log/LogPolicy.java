@@ -1,6 +1,6 @@
 package dev.skein.worker.runtime.log;
 
-import dev.skein.model.ContainerSettingRules;
+import dev.skein.model.container.ContainerSettingRules;
 import dev.skein.proto.v1.DriverConfig;
 
 /// Limits a task's kept output: each stream keeps between `segments - 1` and `segments` times

@@ -1,7 +1,7 @@
 package dev.skein.worker.runtime.log;
 
+import dev.skein.common.file.AtomicFile;
 import dev.skein.host.file.Quarantine;
-import dev.skein.model.AtomicFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

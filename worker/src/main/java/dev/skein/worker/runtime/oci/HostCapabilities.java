@@ -1,9 +1,9 @@
 package dev.skein.worker.runtime.oci;
 
+import dev.skein.common.time.RealTime;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
-import dev.skein.model.ContainerSettingRules;
-import dev.skein.model.RealTime;
+import dev.skein.model.container.ContainerSettingRules;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;

@@ -3,7 +3,7 @@ package dev.skein.worker.runtime.oci;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
-import dev.skein.model.ContainerSettingRules;
+import dev.skein.model.container.ContainerSettingRules;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DeviceMapping;
 import dev.skein.proto.v1.Ulimit;

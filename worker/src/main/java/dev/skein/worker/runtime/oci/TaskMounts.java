@@ -2,9 +2,9 @@ package dev.skein.worker.runtime.oci;
 
 import com.google.gson.JsonObject;
 import dev.skein.host.file.ConfinedPaths;
-import dev.skein.model.Mounts;
-import dev.skein.model.SeedManifests;
-import dev.skein.model.Vms;
+import dev.skein.model.stack.SeedManifests;
+import dev.skein.model.vm.Vms;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.MountSpec;

@@ -6,7 +6,7 @@ import dev.skein.host.cgroup.ProcessContainment;
 import dev.skein.host.cgroup.ProcessTree;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.DaemonPriority;
-import dev.skein.model.RuntimeKind;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.worker.runtime.AbstractTaskRuntime;

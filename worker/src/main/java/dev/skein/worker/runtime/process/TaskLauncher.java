@@ -1,10 +1,10 @@
 package dev.skein.worker.runtime.process;
 
+import dev.skein.common.file.AtomicFile;
 import dev.skein.host.cgroup.ProcessContainment;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.DaemonPriority;
-import dev.skein.model.AtomicFile;
 import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskSpec;
 import java.io.IOException;

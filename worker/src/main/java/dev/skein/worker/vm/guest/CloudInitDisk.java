@@ -3,9 +3,9 @@ package dev.skein.worker.vm.guest;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.GsonBuilder;
+import dev.skein.common.crypto.Sha256;
 import dev.skein.host.jvm.ClassResources;
-import dev.skein.model.Sha256;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.VmIdentity;

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.google.gson.Gson;
 import com.google.gson.JsonParseException;
 import com.google.gson.annotations.SerializedName;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
 import dev.skein.worker.runtime.CommandsForbidden;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;

@@ -1,7 +1,7 @@
 package dev.skein.worker.vm.guest;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.Backoff;
+import dev.skein.common.time.Backoff;
 import dev.skein.proto.v1.TerminalSize;
 import dev.skein.worker.runtime.CommandsForbidden;
 import dev.skein.worker.runtime.ExecProcess;

@@ -1,6 +1,6 @@
 package dev.skein.worker.vm.migrate;
 
-import dev.skein.model.TaskImages;
+import dev.skein.model.task.TaskImages;
 import dev.skein.proto.v1.MachineOffer;
 import dev.skein.proto.v1.MachineSent;
 import dev.skein.proto.v1.MachineStream;

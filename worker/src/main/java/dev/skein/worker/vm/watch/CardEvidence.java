@@ -1,8 +1,8 @@
 package dev.skein.worker.vm.watch;
 
-import dev.skein.model.Networks;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.Vms;
+import dev.skein.common.net.NumericAddress;
+import dev.skein.model.network.Networks;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.CardReport;
 import dev.skein.proto.v1.CardReport.State;
 import dev.skein.proto.v1.GuestCard;

@@ -1,9 +1,9 @@
 package dev.skein.worker.vm.watch;
 
+import dev.skein.common.net.NumericAddress;
 import dev.skein.host.net.FrameSocket;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.NumericAddress;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.proto.v1.CardReport;
 import dev.skein.proto.v1.CardReport.State;

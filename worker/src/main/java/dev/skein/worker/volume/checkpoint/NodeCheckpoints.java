@@ -1,10 +1,10 @@
 package dev.skein.worker.volume.checkpoint;
 
+import dev.skein.common.time.GoDuration;
+import dev.skein.common.time.Times;
 import dev.skein.host.file.DiskSpace;
-import dev.skein.model.BackupSettings;
-import dev.skein.model.GoDuration;
-import dev.skein.model.Mounts;
-import dev.skein.model.Times;
+import dev.skein.model.volume.BackupSettings;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.RecoverQuestion;
 import dev.skein.proto.v1.VolumeCheckpoint;
 import dev.skein.proto.v1.VolumeJob;

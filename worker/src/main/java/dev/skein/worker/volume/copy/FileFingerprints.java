@@ -2,7 +2,7 @@ package dev.skein.worker.volume.copy;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import dev.skein.model.Sha256;
+import dev.skein.common.crypto.Sha256;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.Closeable;

@@ -2,12 +2,12 @@ package dev.skein.worker.volume.copy;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.skein.common.file.TextFile;
 import dev.skein.host.file.DiskSpace;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Programs;
 import dev.skein.host.process.Signal;
-import dev.skein.model.TextFile;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,8 +1,8 @@
 package dev.skein.worker.volume.freeze;
 
+import dev.skein.common.time.GoDuration;
 import dev.skein.host.cgroup.Freezer;
-import dev.skein.model.GoDuration;
-import dev.skein.model.StandbySettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.container.ContainerRuntime;

@@ -1,6 +1,6 @@
 package dev.skein.worker.volume.job;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.worker.volume.store.CheckpointStore;
 import dev.skein.worker.volume.store.InactiveCopies;
 import dev.skein.worker.volume.store.VolumeStaging;

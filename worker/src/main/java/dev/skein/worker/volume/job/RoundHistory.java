@@ -1,8 +1,8 @@
 package dev.skein.worker.volume.job;
 
-import dev.skein.model.Backoff;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.common.time.Backoff;
+import dev.skein.common.time.Times;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeReport;

@@ -15,7 +15,7 @@ import static dev.skein.worker.volume.job.JobStep.RESUME;
 import static dev.skein.worker.volume.job.JobStep.SERVE;
 import static dev.skein.worker.volume.job.JobStep.SHELVE;
 
-import dev.skein.model.StandbySettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import java.util.List;

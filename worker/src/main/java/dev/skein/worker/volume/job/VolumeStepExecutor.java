@@ -1,7 +1,7 @@
 package dev.skein.worker.volume.job;
 
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;

@@ -1,8 +1,8 @@
 package dev.skein.worker.volume.lease;
 
+import dev.skein.common.time.Backoff;
 import dev.skein.host.file.ChecksummedFile;
-import dev.skein.model.Backoff;
-import dev.skein.model.StandbySettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.PromisedLease;
 import dev.skein.proto.v1.VolumeJob;

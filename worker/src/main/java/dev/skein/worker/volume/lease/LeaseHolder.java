@@ -1,10 +1,10 @@
 package dev.skein.worker.volume.lease;
 
+import dev.skein.common.time.GoDuration;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.process.IoRunnable;
 import dev.skein.host.process.ProcFs;
-import dev.skein.model.GoDuration;
-import dev.skein.model.StandbySettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.HeldLease;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.VolumeJob;

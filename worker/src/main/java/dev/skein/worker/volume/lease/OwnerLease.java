@@ -1,6 +1,6 @@
 package dev.skein.worker.volume.lease;
 
-import dev.skein.model.StandbySettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.VolumeJob;
 import java.time.Duration;

@@ -2,8 +2,8 @@ package dev.skein.worker.volume.restic;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.common.text.Quantity;
 import dev.skein.host.file.FileTree;
-import dev.skein.model.Quantity;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.VolumeSnapshot;
 import dev.skein.worker.volume.copy.LocalVolumeCopy;

@@ -1,7 +1,7 @@
 package dev.skein.worker.volume.restic;
 
-import dev.skein.model.BackupSettings;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.volume.BackupSettings;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.proto.v1.VolumeSnapshot;

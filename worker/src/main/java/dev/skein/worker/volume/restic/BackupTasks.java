@@ -3,8 +3,8 @@ package dev.skein.worker.volume.restic;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.GoDuration;
-import dev.skein.model.UserText;
+import dev.skein.common.text.UserText;
+import dev.skein.common.time.GoDuration;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;

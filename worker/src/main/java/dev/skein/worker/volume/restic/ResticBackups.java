@@ -1,7 +1,7 @@
 package dev.skein.worker.volume.restic;
 
-import dev.skein.model.BackupSettings;
-import dev.skein.model.SeedManifests;
+import dev.skein.model.stack.SeedManifests;
+import dev.skein.model.volume.BackupSettings;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.ForgetQuestion;
 import dev.skein.proto.v1.RepositoryAccess;

@@ -2,13 +2,13 @@ package dev.skein.worker.volume.restic;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.common.file.TextFile;
+import dev.skein.common.text.UserText;
+import dev.skein.common.time.GoDuration;
 import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.Signals;
 import dev.skein.host.process.StallDetector;
-import dev.skein.model.GoDuration;
-import dev.skein.model.TextFile;
-import dev.skein.model.UserText;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
 import com.google.gson.stream.JsonReader;
-import dev.skein.model.LetterCase;
-import dev.skein.model.Sha256;
-import dev.skein.model.Times;
+import dev.skein.common.crypto.Sha256;
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.VolumeSnapshot;
 import java.io.BufferedReader;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package dev.skein.worker.volume.round;
 
-import dev.skein.model.GoDuration;
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.common.time.GoDuration;
+import dev.skein.common.time.Times;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeRequest;

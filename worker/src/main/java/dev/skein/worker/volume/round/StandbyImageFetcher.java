@@ -1,6 +1,6 @@
 package dev.skein.worker.volume.round;
 
-import dev.skein.model.Backoff;
+import dev.skein.common.time.Backoff;
 import dev.skein.proto.v1.StandbyImages;
 import dev.skein.proto.v1.VolumeOrders;
 import dev.skein.worker.runtime.TaskRuntime;

@@ -1,10 +1,10 @@
 package dev.skein.worker.volume.standby;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.file.ExtendedAttributes;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.file.SelinuxLabel;
 import dev.skein.host.libc.Libc;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.RoundEntry;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,10 +1,10 @@
 package dev.skein.worker.volume.standby;
 
+import dev.skein.common.file.AtomicFile;
 import dev.skein.host.archive.ConfinedTree;
 import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.OpenFile;
 import dev.skein.host.file.PathHandle;
-import dev.skein.model.AtomicFile;
 import dev.skein.proto.v1.RoundEntry;
 import dev.skein.worker.volume.standby.RoundSender.Watch;
 import java.io.IOException;

@@ -3,8 +3,8 @@ package dev.skein.worker.volume.standby;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.common.text.UserText;
 import dev.skein.host.file.PathHandle;
-import dev.skein.model.UserText;
 import dev.skein.proto.v1.RoundEntry;
 import java.io.Closeable;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package dev.skein.worker.volume.standby;
 
+import dev.skein.common.file.AtomicFile;
+import dev.skein.common.time.Times;
 import dev.skein.host.file.FileStatus;
-import dev.skein.model.AtomicFile;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.VolumeProgress;
 import java.io.IOException;
 import java.nio.channels.Channels;

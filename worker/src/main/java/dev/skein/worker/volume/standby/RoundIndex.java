@@ -4,11 +4,11 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import dev.skein.common.file.DurableFile;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.OpenFile;
 import dev.skein.host.process.ProcFs;
-import dev.skein.model.DurableFile;
 import dev.skein.proto.v1.RoundEntry;
 import dev.skein.proto.v1.RoundIndexNote;
 import dev.skein.proto.v1.RoundRecord;

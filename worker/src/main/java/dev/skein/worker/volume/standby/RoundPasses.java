@@ -1,10 +1,10 @@
 package dev.skein.worker.volume.standby;
 
+import dev.skein.common.file.AtomicFile;
 import dev.skein.host.file.DiskSpace;
 import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.OpenFile;
 import dev.skein.host.file.PathHandle;
-import dev.skein.model.AtomicFile;
 import dev.skein.worker.volume.standby.RoundSender.Watch;
 import java.io.IOException;
 import java.nio.file.FileStore;

@@ -3,14 +3,14 @@ package dev.skein.worker.volume.standby;
 import static dev.skein.worker.volume.standby.RecordReader.require;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
+import dev.skein.common.file.AtomicFile;
+import dev.skein.common.text.UserText;
+import dev.skein.common.time.Times;
 import dev.skein.host.file.DiskSpace;
 import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.OpenFile;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.process.Programs;
-import dev.skein.model.AtomicFile;
-import dev.skein.model.Times;
-import dev.skein.model.UserText;
 import dev.skein.proto.v1.RoundEntry;
 import dev.skein.proto.v1.RoundFile;
 import dev.skein.proto.v1.RoundOffer;

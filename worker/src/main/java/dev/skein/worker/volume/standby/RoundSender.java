@@ -1,10 +1,10 @@
 package dev.skein.worker.volume.standby;
 
+import dev.skein.common.file.DurableFile;
+import dev.skein.common.time.Times;
 import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.IoRunnable;
-import dev.skein.model.DurableFile;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.RoundOffer;
 import dev.skein.proto.v1.RoundRecord;
 import dev.skein.proto.v1.RoundRequest;

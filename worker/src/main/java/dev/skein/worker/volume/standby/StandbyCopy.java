@@ -1,8 +1,8 @@
 package dev.skein.worker.volume.standby;
 
+import dev.skein.common.file.DurableFile;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
-import dev.skein.model.DurableFile;
 import dev.skein.proto.v1.RoundResult;
 import dev.skein.proto.v1.StandbyRound;
 import java.io.IOException;

@@ -2,9 +2,9 @@ package dev.skein.worker.volume.standby;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.common.crypto.Sha256;
 import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.PathHandle;
-import dev.skein.model.Sha256;
 import dev.skein.proto.v1.RoundEntry;
 import java.io.IOException;
 import java.nio.file.Path;

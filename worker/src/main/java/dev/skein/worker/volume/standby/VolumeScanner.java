@@ -1,12 +1,12 @@
 package dev.skein.worker.volume.standby;
 
 import com.google.protobuf.ByteString;
+import dev.skein.common.time.Times;
 import dev.skein.host.file.ExtendedAttributes;
 import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.libc.SystemCallException;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.RoundEntry;
 import dev.skein.worker.volume.standby.RoundSender.Watch;
 import dev.skein.worker.volume.store.VolumeStaging;

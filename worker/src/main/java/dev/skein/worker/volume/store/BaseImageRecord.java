@@ -6,7 +6,7 @@ import com.google.gson.Gson;
 import com.google.gson.JsonParseException;
 import dev.skein.host.file.UntrustedFile;
 import dev.skein.host.libc.Libc;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.ValueLayout;

@@ -1,9 +1,9 @@
 package dev.skein.worker.volume.store;
 
+import dev.skein.common.file.AtomicFile;
 import dev.skein.host.file.ConfinedPaths;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Programs;
-import dev.skein.model.AtomicFile;
 import dev.skein.proto.v1.Volume;
 import java.io.IOException;
 import java.nio.file.Files;

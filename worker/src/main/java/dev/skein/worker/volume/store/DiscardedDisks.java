@@ -1,10 +1,10 @@
 package dev.skein.worker.volume.store;
 
 import com.google.protobuf.ByteString;
+import dev.skein.common.time.Times;
 import dev.skein.host.process.Programs;
-import dev.skein.model.Mounts;
-import dev.skein.model.Times;
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.KeptDisk;

@@ -1,10 +1,10 @@
 package dev.skein.worker.volume.store;
 
+import dev.skein.common.file.AtomicFile;
+import dev.skein.common.file.DurableFile;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Programs;
-import dev.skein.model.AtomicFile;
-import dev.skein.model.DurableFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

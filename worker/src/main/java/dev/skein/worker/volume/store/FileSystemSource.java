@@ -1,6 +1,6 @@
 package dev.skein.worker.volume.store;
 
-import dev.skein.model.Mounts;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.Volume;
 import java.io.IOException;
 import java.net.InetAddress;

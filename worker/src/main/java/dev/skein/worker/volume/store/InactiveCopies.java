@@ -1,10 +1,10 @@
 package dev.skein.worker.volume.store;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
-import dev.skein.model.Mounts;
-import dev.skein.model.OldCopies;
-import dev.skein.model.Times;
+import dev.skein.model.volume.Mounts;
+import dev.skein.model.volume.OldCopies;
 import dev.skein.proto.v1.RetiredVolume;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,8 +1,8 @@
 package dev.skein.worker.volume.store;
 
 import dev.skein.host.file.PathHandle;
-import dev.skein.model.ImageName;
-import dev.skein.model.SeedManifests;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.stack.SeedManifests;
 import dev.skein.proto.v1.SeedManifest;
 import dev.skein.proto.v1.Volume;
 import dev.skein.proto.v1.VolumeOptions;

@@ -1,7 +1,7 @@
 package dev.skein.worker.volume.store;
 
 import dev.skein.host.file.PathHandle;
-import dev.skein.model.SeedManifests;
+import dev.skein.model.stack.SeedManifests;
 import dev.skein.proto.v1.BindQuery;
 import dev.skein.proto.v1.BindVolume;
 import dev.skein.proto.v1.SeedOffer;

@@ -4,9 +4,9 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
 import com.google.protobuf.ByteString;
+import dev.skein.common.crypto.Sha256;
 import dev.skein.host.file.ChecksummedFile;
-import dev.skein.model.SeedManifests;
-import dev.skein.model.Sha256;
+import dev.skein.model.stack.SeedManifests;
 import dev.skein.proto.v1.SeedManifest;
 import dev.skein.proto.v1.Volume;
 import java.io.IOException;

@@ -1,9 +1,9 @@
 package dev.skein.worker.volume.store;
 
-import static dev.skein.model.SeedManifests.ABSENT;
-import static dev.skein.model.SeedManifests.DIRECTORY;
-import static dev.skein.model.SeedManifests.isWithin;
-import static dev.skein.model.SeedManifests.parent;
+import static dev.skein.model.stack.SeedManifests.ABSENT;
+import static dev.skein.model.stack.SeedManifests.DIRECTORY;
+import static dev.skein.model.stack.SeedManifests.isWithin;
+import static dev.skein.model.stack.SeedManifests.parent;
 import static dev.skein.proto.v1.SeedAction.SEED_ACTION_ADD;
 import static dev.skein.proto.v1.SeedAction.SEED_ACTION_CONFLICT;
 import static dev.skein.proto.v1.SeedAction.SEED_ACTION_REMOVE;

@@ -1,12 +1,12 @@
 package dev.skein.worker.volume.store;
 
-import static dev.skein.model.SeedManifests.ABSENT;
-import static dev.skein.model.SeedManifests.DIRECTORY;
+import static dev.skein.model.stack.SeedManifests.ABSENT;
+import static dev.skein.model.stack.SeedManifests.DIRECTORY;
 
+import dev.skein.common.crypto.Sha256;
 import dev.skein.host.archive.ConfinedTree;
 import dev.skein.host.file.PathHandle;
-import dev.skein.model.SeedManifests;
-import dev.skein.model.Sha256;
+import dev.skein.model.stack.SeedManifests;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;

@@ -1,16 +1,16 @@
 package dev.skein.worker.volume.store;
 
-import static dev.skein.model.SeedManifests.ABSENT;
-import static dev.skein.model.SeedManifests.DIRECTORY;
+import static dev.skein.model.stack.SeedManifests.ABSENT;
+import static dev.skein.model.stack.SeedManifests.DIRECTORY;
 import static dev.skein.proto.v1.SeedAction.SEED_ACTION_CONFLICT;
 import static dev.skein.proto.v1.SeedAction.SEED_ACTION_REMOVE;
 import static dev.skein.proto.v1.SeedAction.SEED_ACTION_SKIP;
 
+import dev.skein.common.text.UserText;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.process.Programs;
-import dev.skein.model.SeedManifests;
-import dev.skein.model.UserText;
+import dev.skein.model.stack.SeedManifests;
 import dev.skein.proto.v1.SeedAction;
 import dev.skein.proto.v1.SeedManifest;
 import dev.skein.proto.v1.Volume;

@@ -1,8 +1,8 @@
 package dev.skein.worker.volume.store;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.file.ChecksummedFile;
-import dev.skein.model.Mounts;
-import dev.skein.model.Times;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.Volume;
 import dev.skein.proto.v1.VolumeJob;
 import java.io.IOException;

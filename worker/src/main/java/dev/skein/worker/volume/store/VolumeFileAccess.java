@@ -3,7 +3,7 @@ package dev.skein.worker.volume.store;
 import dev.skein.host.archive.ConfinedTree;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.PathHandle;
-import dev.skein.model.Mounts;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.CopyRequest;
 import java.io.IOException;
 import java.nio.file.Files;

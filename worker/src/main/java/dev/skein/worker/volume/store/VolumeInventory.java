@@ -1,7 +1,7 @@
 package dev.skein.worker.volume.store;
 
-import dev.skein.model.AnonymousVolumes;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.NodeVolumeNames;
 import dev.skein.proto.v1.Volume;
 import java.io.IOException;

@@ -1,8 +1,8 @@
 package dev.skein.worker.volume.store;
 
 import com.google.protobuf.Empty;
-import dev.skein.model.FilterValue;
-import dev.skein.model.SeedManifests;
+import dev.skein.model.filter.FilterValue;
+import dev.skein.model.stack.SeedManifests;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.PrunedVolumes;

@@ -1,14 +1,14 @@
 package dev.skein.worker.volume.store;
 
+import dev.skein.common.crypto.Sha256;
+import dev.skein.common.file.AtomicFile;
+import dev.skein.common.time.Times;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.KeyedLock;
 import dev.skein.host.process.Programs;
-import dev.skein.model.AnonymousVolumes;
-import dev.skein.model.AtomicFile;
-import dev.skein.model.Mounts;
-import dev.skein.model.Sha256;
-import dev.skein.model.Times;
+import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.Volume;
 import java.io.IOException;

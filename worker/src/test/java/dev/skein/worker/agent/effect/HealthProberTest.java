@@ -8,7 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.google.protobuf.Duration;
 import com.sun.net.httpserver.HttpServer;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;

@@ -3,9 +3,9 @@ package dev.skein.worker.agent.log;
 import static dev.skein.worker.runtime.log.LogStream.STDOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.KeptLog;
 import dev.skein.proto.v1.LogSettings;
 import dev.skein.proto.v1.LogSubscription;

@@ -21,7 +21,7 @@ import static dev.skein.worker.agent.task.TaskEffect.STOP;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Duration;
-import dev.skein.model.TaskStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.HealthState;

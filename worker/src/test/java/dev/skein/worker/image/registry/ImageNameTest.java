@@ -2,7 +2,7 @@ package dev.skein.worker.image.registry;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 

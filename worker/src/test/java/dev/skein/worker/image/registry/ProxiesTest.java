@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.model.ImageName;
-import dev.skein.model.OutboundProxies;
+import dev.skein.common.net.OutboundProxies;
+import dev.skein.model.image.ImageName;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

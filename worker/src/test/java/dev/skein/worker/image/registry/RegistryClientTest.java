@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
-import dev.skein.model.ImageName;
-import dev.skein.model.OutboundProxies;
+import dev.skein.common.net.OutboundProxies;
+import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.RegistryAuth;
 import java.io.IOException;

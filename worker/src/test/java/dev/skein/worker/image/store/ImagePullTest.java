@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
-import dev.skein.model.ImageName;
-import dev.skein.model.RegistryAuths;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.image.RegistryAuths;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.ResolvedImage;
 import dev.skein.worker.containerd.Containerd;

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
-import dev.skein.model.ImageName;
+import dev.skein.model.image.ImageName;
 import java.io.IOException;
 import java.util.Collections;
 import java.util.HashMap;

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.google.protobuf.TextFormat;
 import dev.skein.containerd.CreateLeaseRequest;
 import dev.skein.host.process.Polling;
-import dev.skein.model.TaskImages;
+import dev.skein.model.task.TaskImages;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.RunningTask;

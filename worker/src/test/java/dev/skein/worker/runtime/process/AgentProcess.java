@@ -3,7 +3,7 @@ package dev.skein.worker.runtime.process;
 import com.google.gson.Gson;
 import com.google.protobuf.Message;
 import dev.skein.host.process.OomScore;
-import dev.skein.model.Defaults;
+import dev.skein.model.service.Defaults;
 import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.log.LogPolicy;

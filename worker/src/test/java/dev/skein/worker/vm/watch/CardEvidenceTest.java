@@ -5,7 +5,7 @@ import static dev.skein.proto.v1.CardReport.State.STATE_UNSPECIFIED;
 import static dev.skein.proto.v1.CardReport.State.STATE_WORKS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.Vms;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.CardReport;
 import dev.skein.proto.v1.GuestCard;
 import java.net.InetAddress;

@@ -10,8 +10,8 @@ import static dev.skein.proto.v1.VolumeJobType.VOLUME_JOB_TYPE_RESTORE;
 import static dev.skein.proto.v1.VolumeJobType.VOLUME_JOB_TYPE_STANDBY;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.StandbySettings;
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeJob;

@@ -8,8 +8,8 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.file.ChecksummedFile;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.ForgetQuestion;

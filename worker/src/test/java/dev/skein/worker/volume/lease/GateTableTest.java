@@ -9,7 +9,7 @@ import dev.skein.host.net.Namespace;
 import dev.skein.host.net.Netlink;
 import dev.skein.host.net.Nftables;
 import dev.skein.host.process.ProcFs;
-import dev.skein.model.Lans;
+import dev.skein.model.network.Lans;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

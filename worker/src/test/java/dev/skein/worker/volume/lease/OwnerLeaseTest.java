@@ -6,7 +6,7 @@ import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_RELEASED;
 import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_WAIT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.StandbySettings;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;

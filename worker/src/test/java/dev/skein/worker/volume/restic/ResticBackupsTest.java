@@ -8,10 +8,10 @@ import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import dev.skein.common.crypto.Sha256;
 import dev.skein.host.file.SelinuxLabel;
 import dev.skein.host.libc.Libc;
 import dev.skein.host.process.Signal;
-import dev.skein.model.Sha256;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;

@@ -8,12 +8,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.HolePuncher;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.process.Programs;
-import dev.skein.model.Times;
 import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.lang.foreign.Arena;

@@ -3,7 +3,7 @@ package dev.skein.worker.volume.store;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
-import dev.skein.model.Times;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.VolumeCheckpoint;
 import dev.skein.proto.v1.VolumeJob;
 import java.io.IOException;

@@ -2,7 +2,7 @@ package dev.skein.worker.volume.store;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.AnonymousVolumes;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -6,11 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.skein.common.time.Times;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.process.Polling;
 import dev.skein.host.process.Programs;
-import dev.skein.model.Times;
 import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.RetiredVolume;

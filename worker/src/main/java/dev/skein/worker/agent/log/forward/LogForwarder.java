@@ -1,6 +1,6 @@
 package dev.skein.worker.agent.log.forward;
 
-import dev.skein.model.Backoff;
+import dev.skein.common.time.Backoff;
 import dev.skein.proto.v1.LogSettings;
 import dev.skein.worker.agent.log.LogStore;
 import dev.skein.worker.agent.log.StoredLog;

@@ -1,7 +1,7 @@
 package dev.skein.worker.agent.log.forward;
 
-import dev.skein.model.LogSettingRules;
-import dev.skein.model.SystemAuthorities;
+import dev.skein.common.crypto.SystemAuthorities;
+import dev.skein.model.log.LogSettingRules;
 import dev.skein.proto.v1.LogSettings;
 import java.io.IOException;
 import java.net.InetSocketAddress;

@@ -2,7 +2,7 @@ package dev.skein.worker.agent.log.forward;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import dev.skein.model.LogSearches;
+import dev.skein.model.log.LogSearches;
 import dev.skein.proto.v1.LogOrigin;
 import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogStream;

@@ -1,0 +1,5 @@
+/// What networks, subnets and ports mean.
+@NullMarked
+package dev.skein.model.network;
+
+import org.jspecify.annotations.NullMarked;

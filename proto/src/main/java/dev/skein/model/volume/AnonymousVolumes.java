@@ -1,0 +1,65 @@
+package dev.skein.model.volume;
+
+import dev.skein.common.crypto.Sha256;
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.MountType;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.util.regex.Pattern;
+
+/// Names the anonymous volumes that a replica hands on from task to task. The name follows from the
+/// service, the slot and the target, for example `shop_db.1.anonymous-6f1c2a9e03b7`.
+public final class AnonymousVolumes {
+  private static final String SLOT = "{{.Task.Slot}}";
+  private static final String INFIX = ".anonymous-";
+  private static final int HASH_DIGITS = 12;
+  private static final Pattern NAME =
+      Pattern.compile(".+" + Pattern.quote(INFIX) + "[0-9a-f]{" + HASH_DIGITS + "}");
+
+  private AnonymousVolumes() {}
+
+  /// Whether the mount has an anonymous volume whose files are on the node.
+  public static boolean isAnonymous(MountSpec mount) {
+    return mount.getType() == MountType.MOUNT_TYPE_VOLUME
+        && mount.getSource().isEmpty()
+        && mount.getVolumeOptions().getDriverConfig().getOptionsCount() == 0;
+  }
+
+  /// The name of the volume that a replica, such as `shop_db.1`, has for a target.
+  public static String name(String replica, String target) {
+    var path = Path.of("/", target).normalize().toString().getBytes(StandardCharsets.UTF_8);
+    return replica + INFIX + Sha256.hex(path).substring(0, HASH_DIGITS);
+  }
+
+  /// Whether this is the name or the [#source] of such a volume.
+  public static boolean isName(String name) {
+    return NAME.matcher(name).matches();
+  }
+
+  /// Whether this is the name of a volume of any of the service's replicas.
+  public static boolean isOf(String name, String service) {
+    return name.startsWith(service)
+        && isName(name)
+        && name.matches(Pattern.quote(service) + "\\.[0-9]+" + Pattern.quote(INFIX) + ".*");
+  }
+
+  /// Whether this is the name of one of the replica's volumes.
+  public static boolean isOf(String name, String service, int slot) {
+    return name.startsWith(service + "." + slot + INFIX) && isName(name);
+  }
+
+  /// The name with a placeholder for the slot, as a volume claim has it.
+  public static String source(String service, String name) {
+    return service + "." + SLOT + name.substring(name.lastIndexOf(INFIX));
+  }
+
+  /// Whether another kind of mount has taken the place of the volume with this name or source.
+  public static boolean isReplaced(String name, Iterable<MountSpec> mounts) {
+    for (var mount : mounts) {
+      if (!isAnonymous(mount) && name.endsWith(name("", mount.getTarget()))) {
+        return true;
+      }
+    }
+    return false;
+  }
+}

@@ -1,0 +1,44 @@
+package dev.skein.model.volume;
+
+import dev.skein.common.time.Times;
+import dev.skein.proto.v1.BackupConsistency;
+import dev.skein.proto.v1.VolumeBackupConfig;
+import java.time.Duration;
+
+/// The defaults and the words of the settings with which volumes are backed up.
+public final class BackupSettings {
+  private static final Duration FREEZE_LIMIT = Duration.ofSeconds(10);
+  private static final Duration STOP_LIMIT = Duration.ofMinutes(2);
+
+  private BackupSettings() {}
+
+  /// The default is to run the command if there is one, and otherwise to freeze.
+  public static BackupConsistency consistency(VolumeBackupConfig config) {
+    if (config.getConsistency() != BackupConsistency.BACKUP_CONSISTENCY_UNSPECIFIED) {
+      return config.getConsistency();
+    }
+    return config.getCommandCount() > 0
+        ? BackupConsistency.BACKUP_CONSISTENCY_COMMAND
+        : BackupConsistency.BACKUP_CONSISTENCY_FREEZE;
+  }
+
+  /// How long the tasks may be frozen or stopped while their last changes are copied.
+  public static Duration pauseLimit(VolumeBackupConfig config) {
+    if (config.hasPauseLimit()) {
+      return Times.duration(config.getPauseLimit());
+    }
+    return consistency(config) == BackupConsistency.BACKUP_CONSISTENCY_STOP
+        ? STOP_LIMIT
+        : FREEZE_LIMIT;
+  }
+
+  /// As in the flags.
+  public static String word(BackupConsistency consistency) {
+    return switch (consistency) {
+      case BACKUP_CONSISTENCY_FREEZE -> "freeze";
+      case BACKUP_CONSISTENCY_STOP -> "stop";
+      case BACKUP_CONSISTENCY_COMMAND -> "command";
+      case BACKUP_CONSISTENCY_UNSPECIFIED, UNRECOGNIZED -> "unknown";
+    };
+  }
+}

@@ -18,6 +18,7 @@ import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.FailureAction;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
@@ -77,7 +78,7 @@ final class ProblemFinderTest {
         "old",
         node ->
             node.setDescription(
-                node.getDescription().toBuilder().setFeatureLevel(FeatureLevels.PROGRAM - 1)));
+                node.getDescription().toBuilder().setFeatureLevel(Feature.FEATURE_MACHINES_VALUE)));
     var failed = NodeStats.newBuilder().setLogForwardingError("Connection refused").build();
     var stats = Map.of("a", failed, "b", failed, "old", NodeStats.getDefaultInstance());
     assertThat(ProblemFinder.of(new Observation(world.state(), stats, peers, world.now())))

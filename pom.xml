@@ -25,15 +25,14 @@
     <module>chaos-tests</module>
     <module>system-tests</module>
     <module>bench</module>
+    <module>tools</module>
   </modules>
 
   <properties>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
-    <errorprone.plugin>-Xplugin:ErrorProne -Xep:MissingCasesInEnumSwitch:ERROR -Xep:UnusedVariable:ERROR</errorprone.plugin>
     <format.goal>check</format.goal>
     <format.java>${java.home}/bin/java</format.java>
-    <format.phase>validate</format.phase>
     <maven.compiler.release>25</maven.compiler.release>
 
     <!-- Runtime libraries. -->
@@ -69,14 +68,17 @@
     <json-schema-validator.version>2.0.8</json-schema-validator.version>
     <junit.version>5.14.4</junit.version>
 
-    <!-- Compiler plugins and formatter. -->
+    <!-- Compilers, linters and the formatter. -->
+    <ecj.version>3.46.100</ecj.version>
     <errorprone.version>2.52.0</errorprone.version>
+    <forbiddenapis.version>3.11</forbiddenapis.version>
     <google-java-format.version>1.35.0</google-java-format.version>
     <nullaway.version>0.14.3</nullaway.version>
+    <!-- Maven 3.8 can't load later versions. -->
+    <plexus-compiler.version>2.13.0</plexus-compiler.version>
 
     <!-- Maven plugins. -->
     <exec-maven-plugin.version>3.6.4</exec-maven-plugin.version>
-    <forbiddenapis.version>3.11</forbiddenapis.version>
     <maven-compiler-plugin.version>3.16.0</maven-compiler-plugin.version>
     <maven-dependency-plugin.version>3.11.0</maven-dependency-plugin.version>
     <maven-enforcer-plugin.version>3.7.0</maven-enforcer-plugin.version>
@@ -437,11 +439,27 @@
           <version>${maven-compiler-plugin.version}</version>
           <configuration>
             <parameters>true</parameters>
+            <proc>none</proc>
+            <!-- Despite its name, this compiles only what lacks a current class. See tools/forget-classes. -->
+            <useIncrementalCompilation>false</useIncrementalCompilation>
             <compilerArgs>
               <!-- Otherwise the JVM generates classes for each concatenation when it first runs. -->
               <arg>-XDstringConcat=inline</arg>
             </compilerArgs>
           </configuration>
+          <dependencies>
+            <!-- Eclipse's compiler takes a third of javac's time for generated code. -->
+            <dependency>
+              <groupId>org.codehaus.plexus</groupId>
+              <artifactId>plexus-compiler-eclipse</artifactId>
+              <version>${plexus-compiler.version}</version>
+            </dependency>
+            <dependency>
+              <groupId>org.eclipse.jdt</groupId>
+              <artifactId>ecj</artifactId>
+              <version>${ecj.version}</version>
+            </dependency>
+          </dependencies>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
@@ -460,17 +478,32 @@
           </configuration>
         </plugin>
         <plugin>
-          <groupId>de.thetaphi</groupId>
-          <artifactId>forbiddenapis</artifactId>
-          <version>${forbiddenapis.version}</version>
-        </plugin>
-        <plugin>
           <groupId>io.github.ascopes</groupId>
           <artifactId>protobuf-maven-plugin</artifactId>
           <version>${protobuf-maven-plugin.version}</version>
         </plugin>
       </plugins>
     </pluginManagement>
+    <plugins>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <version>${exec-maven-plugin.version}</version>
+        <inherited>false</inherited>
+        <executions>
+          <execution>
+            <id>forget-classes</id>
+            <goals>
+              <goal>exec</goal>
+            </goals>
+            <phase>initialize</phase>
+            <configuration>
+              <executable>${project.basedir}/tools/forget-classes</executable>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
   </build>
 
   <profiles>
@@ -507,7 +540,7 @@
       </build>
     </profile>
     <profile>
-      <!-- Linters and format. The launcher's build leaves them out, and so does not download them. -->
+      <!-- The format, and the rules for poms. The scripts' builds leave them out; tools/lint has the other linters. -->
       <id>checks</id>
       <activation>
         <property>
@@ -516,48 +549,6 @@
       </activation>
       <build>
         <plugins>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-compiler-plugin</artifactId>
-            <configuration>
-              <showWarnings>true</showWarnings>
-              <compilerArgument>${errorprone.plugin} -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true</compilerArgument>
-              <testCompilerArgument>${errorprone.plugin} -XepOpt:NullAway:OnlyNullMarked=true -Xep:NullAway:OFF</testCompilerArgument>
-              <compilerArgs combine.children="append">
-                <!-- path: cron-utils' manifest names a jar beside it that Maven keeps elsewhere. -->
-                <arg>-Xlint:all,-processing,-serial,-classfile,-path</arg>
-                <arg>-Werror</arg>
-                <arg>-XDcompilePolicy=simple</arg>
-                <arg>--should-stop=ifError=FLOW</arg>
-                <arg>-XDaddTypeAnnotationsToSymbol=true</arg>
-                <!-- For a forked compiler. .mvn/jvm.config has the same for the compiler within Maven. -->
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.api=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.file=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.main=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.model=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.parser=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.processing=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.tree=ALL-UNNAMED</arg>
-                <arg>-J--add-exports=jdk.compiler/com.sun.tools.javac.util=ALL-UNNAMED</arg>
-                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.code=ALL-UNNAMED</arg>
-                <arg>-J--add-opens=jdk.compiler/com.sun.tools.javac.comp=ALL-UNNAMED</arg>
-                <arg>-J-XX:TieredStopAtLevel=1</arg>
-                <arg>-J-XX:+UseSerialGC</arg>
-              </compilerArgs>
-              <annotationProcessorPaths>
-                <path>
-                  <groupId>com.google.errorprone</groupId>
-                  <artifactId>error_prone_core</artifactId>
-                  <version>${errorprone.version}</version>
-                </path>
-                <path>
-                  <groupId>com.uber.nullaway</groupId>
-                  <artifactId>nullaway</artifactId>
-                  <version>${nullaway.version}</version>
-                </path>
-              </annotationProcessorPaths>
-            </configuration>
-          </plugin>
           <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-enforcer-plugin</artifactId>
@@ -623,43 +614,17 @@
             </executions>
           </plugin>
           <plugin>
-            <groupId>de.thetaphi</groupId>
-            <artifactId>forbiddenapis</artifactId>
-            <configuration>
-              <failOnUnsupportedJava>false</failOnUnsupportedJava>
-              <failOnMissingClasses>false</failOnMissingClasses>
-              <ignoreSignaturesOfMissingClasses>true</ignoreSignaturesOfMissingClasses>
-              <bundledSignatures>
-                <bundledSignature>jdk-deprecated</bundledSignature>
-                <bundledSignature>jdk-system-out</bundledSignature>
-              </bundledSignatures>
-              <signaturesFiles>
-                <signaturesFile>${maven.multiModuleProjectDirectory}/config/forbidden.txt</signaturesFile>
-              </signaturesFiles>
-              <suppressAnnotations>
-                <annotation>**.RealTime</annotation>
-              </suppressAnnotations>
-            </configuration>
-            <executions>
-              <execution>
-                <goals>
-                  <goal>check</goal>
-                </goals>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-dependency-plugin</artifactId>
             <version>${maven-dependency-plugin.version}</version>
-            <inherited>false</inherited>
             <executions>
               <execution>
                 <id>fetch-formatter</id>
                 <goals>
                   <goal>copy</goal>
                 </goals>
-                <phase>${format.phase}</phase>
+                <phase>validate</phase>
+                <inherited>false</inherited>
                 <configuration>
                   <artifact>com.google.googlejavaformat:google-java-format:${google-java-format.version}:jar:all-deps</artifact>
                   <outputDirectory>${project.build.directory}/format</outputDirectory>
@@ -678,7 +643,7 @@
                 <goals>
                   <goal>exec</goal>
                 </goals>
-                <phase>${format.phase}</phase>
+                <phase>validate</phase>
                 <inherited>false</inherited>
                 <configuration>
                   <executable>${format.java}</executable>
@@ -710,45 +675,35 @@
       </properties>
     </profile>
     <profile>
-      <!-- ./verify builds in one Maven and tests in another. Files in this directory tell which modules are built. -->
-      <id>pipeline</id>
+      <!-- tools/junit, tools/lint and tools/run work without Maven, with the class paths that this writes. -->
+      <id>class-paths</id>
       <activation>
         <property>
-          <name>skein.built</name>
+          <name>!maven.test.skip</name>
         </property>
       </activation>
-      <properties>
-        <!-- ./verify checks the format while the first modules are compiled. -->
-        <format.phase>none</format.phase>
-      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.junit.platform</groupId>
+          <artifactId>junit-platform-launcher</artifactId>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
       <build>
         <plugins>
           <plugin>
-            <groupId>org.codehaus.mojo</groupId>
-            <artifactId>exec-maven-plugin</artifactId>
-            <version>${exec-maven-plugin.version}</version>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-dependency-plugin</artifactId>
+            <version>${maven-dependency-plugin.version}</version>
             <executions>
               <execution>
-                <id>mark-built</id>
+                <id>class-path</id>
                 <goals>
-                  <goal>exec</goal>
+                  <goal>build-classpath</goal>
                 </goals>
-                <phase>verify</phase>
+                <phase>package</phase>
                 <configuration>
-                  <executable>touch</executable>
-                  <arguments>
-                    <argument>${skein.built}/${project.artifactId}</argument>
-                  </arguments>
-                </configuration>
-              </execution>
-              <execution>
-                <id>await-built</id>
-                <configuration>
-                  <executable>${maven.multiModuleProjectDirectory}/tools/await-module</executable>
-                  <arguments>
-                    <argument>${skein.built}</argument>
-                    <argument>${project.artifactId}</argument>
-                  </arguments>
+                  <outputFile>${project.build.directory}/run.classpath</outputFile>
                 </configuration>
               </execution>
             </executions>

@@ -32,22 +32,17 @@
         </executions>
       </plugin>
       <plugin>
-        <groupId>de.thetaphi</groupId>
-        <artifactId>forbiddenapis</artifactId>
-        <configuration>
-          <skip>true</skip>
-        </configuration>
-      </plugin>
-      <plugin>
-        <!-- Generated code only: no lint, no Error Prone, no NullAway. -->
+        <!-- Generated code only. -->
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
+          <compilerId>eclipse</compilerId>
+          <!-- This compiler runs in Maven's JVM, which may be that old. -->
+          <release>17</release>
+          <parameters>false</parameters>
+          <debuglevel>lines,source</debuglevel>
           <showWarnings>false</showWarnings>
-          <compilerArgument combine.self="override"/>
           <compilerArgs combine.self="override"/>
-          <annotationProcessorPaths combine.self="override"/>
-          <proc>none</proc>
         </configuration>
       </plugin>
     </plugins>

@@ -64,6 +64,13 @@
       <artifactId>junit-platform-console</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <!-- For the script "fuzz". -->
+      <groupId>com.code-intelligence</groupId>
+      <artifactId>jazzer</artifactId>
+      <version>${jazzer.version}</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>
@@ -87,67 +94,6 @@
           </execution>
         </executions>
       </plugin>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-dependency-plugin</artifactId>
-        <version>${maven-dependency-plugin.version}</version>
-        <executions>
-          <execution>
-            <!-- For tools/run, which then needs no build of its own. ./verify uses it while the tests run. -->
-            <id>class-path</id>
-            <goals>
-              <goal>build-classpath</goal>
-            </goals>
-            <phase>pre-integration-test</phase>
-            <configuration>
-              <outputFile>${project.build.directory}/run.classpath</outputFile>
-              <regenerateFile>true</regenerateFile>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
     </plugins>
   </build>
-
-  <profiles>
-    <profile>
-      <id>checks</id>
-      <activation>
-        <property>
-          <name>!skein.unchecked</name>
-        </property>
-      </activation>
-      <dependencies>
-        <dependency>
-          <!-- For the script "fuzz". It is large, and the launcher's build does without it. -->
-          <groupId>com.code-intelligence</groupId>
-          <artifactId>jazzer</artifactId>
-          <version>${jazzer.version}</version>
-          <scope>test</scope>
-        </dependency>
-      </dependencies>
-      <build>
-        <plugins>
-          <plugin>
-            <groupId>de.thetaphi</groupId>
-            <artifactId>forbiddenapis</artifactId>
-            <executions>
-              <execution>
-                <!-- The simulator must be deterministic, though it is a test. -->
-                <id>check-simulator</id>
-                <goals>
-                  <goal>testCheck</goal>
-                </goals>
-                <configuration>
-                  <includes>
-                    <include>dev/skein/system/sim/*.class</include>
-                  </includes>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-        </plugins>
-      </build>
-    </profile>
-  </profiles>
 </project>

@@ -11,16 +11,20 @@ import java.util.jar.Manifest;
 import java.util.regex.Pattern;
 import java.util.zip.ZipEntry;
 
-/// Removes a jar's signature and the given classes. The build has already verified the download.
+/// Removes the signatures of jars, and one class. The build has already verified the download.
 /// The startup cache can't hold classes of a signed jar, and a JVM that loads one reads all its
 /// digests: 1.6 MB of text for Bouncy Castle.
 ///
-/// Usage: `Unsign JAR [CLASS…]`. An unsigned jar stays unchanged.
+/// Usage: `Unsign CLASS JAR…`. An unsigned jar stays unchanged.
 final Pattern SIGNATURE = Pattern.compile("META-INF/[^/]+\\.(SF|DSA|RSA|EC)");
 
 void main(String[] args) throws IOException {
-  var jar = Path.of(args[0]);
-  var left = Arrays.stream(args).skip(1).map(name -> name.replace('.', '/') + ".class").toList();
+  for (var jar : Arrays.asList(args).subList(1, args.length)) {
+    unsign(Path.of(jar), args[0].replace('.', '/') + ".class");
+  }
+}
+
+void unsign(Path jar, String left) throws IOException {
   var written = jar.resolveSibling(jar.getFileName() + ".tmp");
   try (var in = new JarFile(jar.toFile(), false)) {
     if (in.stream().noneMatch(this::isSignature)) {
@@ -37,7 +41,7 @@ void main(String[] args) throws IOException {
       for (var entry : (Iterable<JarEntry>) in.stream()::iterator) {
         if (entry.getName().equals(JarFile.MANIFEST_NAME)
             || isSignature(entry)
-            || left.stream().anyMatch(entry.getName()::endsWith)) {
+            || entry.getName().endsWith(left)) {
           continue;
         }
         var copied = new ZipEntry(entry.getName());

@@ -19,12 +19,12 @@ sh "$here/release.sh" >"$target/release"
 converted=$target/.converted
 if [ ! -f "$converted" ] || [ -n "$(find "$target/lib" \( -name 'picocli-*' -o -name 'bc*' \) -cnewer "$converted")" ]; then
   picocli=$(ls "$target"/lib/picocli-*.jar)
-  "$java" -XX:TieredStopAtLevel=1 -cp "$picocli" "$here/AddStackMaps.java" "$picocli"
+  "$java" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$picocli" "$here/AddStackMaps.java" "$picocli" &
   # Netty makes a provider of Bouncy Castle's wherever it finds one, which costs a start a tenth of a
   # second. Certificates are made without.
-  for signed in "$target"/lib/bc*.jar; do
-    "$java" -XX:TieredStopAtLevel=1 "$here/Unsign.java" "$signed" org.bouncycastle.jce.provider.BouncyCastleProvider
-  done
+  "$java" -XX:TieredStopAtLevel=1 -XX:+UseSerialGC "$here/Unsign.java" \
+    org.bouncycastle.jce.provider.BouncyCastleProvider "$target"/lib/bc*.jar
+  wait $!
   # A package, which names its own runtime, must not hold this file.
   [ $# -gt 1 ] || touch "$converted"
 fi
@@ -63,13 +63,14 @@ if [ ! -f "$client_cache" ]; then
   "$java" "-XX:AOTCacheOutput=$client_cache.tmp" $client_flags -Dskein.client=true -cp "$client_jars" \
     dev.skein.cli.train.Train >/dev/null 2>&1 || true
   keep "$client_cache"
-fi
+fi &
 if [ ! -f "$stack_cache" ]; then
   # shellcheck disable=SC2086 # Flags are words.
   "$java" "-XX:AOTCacheOutput=$stack_cache.tmp" $client_flags $stack_flags -Dskein.client=true -cp "$all_jars" \
     dev.skein.cli.train.TrainStack >/dev/null 2>&1 || true
   keep "$stack_cache"
 fi
+wait $!
 if [ "${SKEIN_TRAIN:-}" != client ] && { [ ! -f "$daemon_cache" ] || [ ! -f "$manager_cache" ] || [ ! -f "$proxy_cache" ]; }; then
   . "$here/train-daemon.sh"
   . "$here/train-proxy.sh"

@@ -1,0 +1,5 @@
+/// Runs the linters against a finished build, for `tools/lint`.
+@NullMarked
+package dev.skein.tools.lint;
+
+import org.jspecify.annotations.NullMarked;

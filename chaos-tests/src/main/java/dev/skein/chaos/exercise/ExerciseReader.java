@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/// Reads exercises from YAML; docs/guides/exercises.md describes the format.
+/// Reads exercises from YAML; docs/reference/exercises.md describes the format.
 public final class ExerciseReader {
   /// The built-in exercises, in the recommended order.
   public static final List<String> NAMES =

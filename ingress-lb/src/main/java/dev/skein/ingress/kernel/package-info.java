@@ -1,4 +1,4 @@
-/// The mesh in the kernel: nftables in front of the proxy. See docs/guides/mesh.md.
+/// The mesh in the kernel: nftables in front of the proxy. See docs/reference/mesh.md.
 @NullMarked
 package dev.skein.ingress.kernel;
 

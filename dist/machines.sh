@@ -1,13 +1,24 @@
 # shellcheck shell=sh
 # Debian machines without Java for the tests of the packages: containers that boot systemd, on a private network.
-# A test sources this file, and calls `root_file_system`, `private` and `lan`, then `machine` and `boot` for each machine.
+# A test sets `dist`, sources this file, and calls `root_file_system`, `private` and `lan`, then `machine` and `boot` for each machine.
 # Needs root, mmdebstrap and systemd-container. Machine N is called nN and has the address 10.213.0.N.
+# shellcheck source=tools/part.sh
+. "${dist:?}/../tools/part.sh"
+need_root
+need_programs systemd-nspawn ip nft nsenter pgrep curl
 
 # root_file_system DIRECTORY [SUITE]: builds a rented server's system unless it exists. What the package depends on is not
 # installed, but apt finds it in a repository on the machine's own disk. This step needs the host's network and its /run.
-root_file_system() {
-  [ ! -d "$1" ] || return 0
+root_file_system() (
   mkdir -p "$(dirname "$1")"
+  # Another test may be building it.
+  exec 9>"$1.lock"
+  flock -w 1200 9 || { echo "test: another test has been building $1 for 20 minutes" >&2 && exit 1; }
+  [ ! -d "$1" ] || return 0
+  need_programs mmdebstrap dpkg-scanpackages
+  new=$(mktemp -d "$(realpath "$1").XXXXXXXX")
+  part_record "$new"
+  chmod 755 "$new"
   # shellcheck disable=SC2016 # mmdebstrap expands the hook.
   mmdebstrap -q --variant=apt --include=systemd-sysv,procps,openssh-server,sudo --customize-hook='
     set -e
@@ -15,27 +26,37 @@ root_file_system() {
     APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get -qq install --download-only --no-install-recommends \
       -o Dir::Cache::Archives="$1/srv/repository" \
       iproute2 nftables conntrack containerd ca-certificates tini rsync restic wireguard-tools wireguard-go
-    cd "$1/srv/repository" && rm -r partial lock && dpkg-scanpackages . >Packages 2>/dev/null' "${2:-bookworm}" "$1.$$"
-  rm -f "$1.$$"/etc/apt/sources.list.d/* "$1.$$/etc/resolv.conf"
-  echo 'deb [trusted=yes] file:/srv/repository ./' >"$1.$$/etc/apt/sources.list"
-  mv "$1.$$" "$1"
-}
+    cd "$1/srv/repository" && rm -r partial lock && dpkg-scanpackages . >Packages 2>/dev/null' "${2:-bookworm}" "$new"
+  rm -f "$new"/etc/apt/sources.list.d/* "$new/etc/resolv.conf"
+  echo 'deb [trusted=yes] file:/srv/repository ./' >"$new/etc/apt/sources.list"
+  mv "$new" "$1"
+)
 
 # private ARGUMENTS: runs the test again in a network and with mounts of its own, and makes its directory `work`.
 private() {
   [ -n "${SKEIN_PRIVATE:-}" ] || SKEIN_PRIVATE=1 exec unshare --net --mount "$0" "$@"
-  work=$(mktemp -d)
+  work=$(part_directory)
   mount -t tmpfs test "$work"
   mount -t tmpfs test /run
   mkdir "$work/shared"
   machines=
-  trap 'rm -f "$work/loading"; for each in $machines; do halt "$each"; done; wait; cd /; umount -R "$work"; rmdir "$work"' EXIT
+  trap '[ $? = 0 ] || save_logs; rm -f "$work/loading"; for each in $machines; do halt "$each"; done; wait; cd /; umount -R "$work"; rmdir "$work"' EXIT
   trap 'exit 1' HUP INT TERM
   # The daemons set up networks in their own namespaces. Containers need cgroups, which a machine may write only in version 2.
   export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
   cgroups=/sys/fs/cgroup
   [ ! -d $cgroups/unified ] || mount --bind $cgroups/unified $cgroups
   [ ! -d $cgroups/systemd ] || cgroups=$cgroups/systemd
+}
+
+# The machines' disks are in memory, and go when the test ends.
+save_logs() {
+  logs=${SKEIN_PART:-$dist/../target}/failed/${work##*/}
+  mkdir -p "$logs" || return 0
+  for each in $machines; do
+    { on "$each" 'timeout 30 journalctl --no-pager' || cat "$work/$each.log" || true; } >"$logs/n$each.log" 2>&1
+  done
+  echo "test: the machines' logs are in $logs" >&2
 }
 
 # The network between the machines. The test itself has the address 10.213.0.254.
@@ -62,8 +83,9 @@ machine() {
 boot() {
   booted=$1
   shift
-  mkdir -p "$cgroups/skein-test-$$-$booted"
-  sh -c 'echo $$ >"$0/cgroup.procs"; exec "$@"' "$cgroups/skein-test-$$-$booted" \
+  for hierarchy in '' /unified /systemd; do part_record "/sys/fs/cgroup$hierarchy/skein-test-${work##*/}-$booted"; done
+  mkdir -p "$cgroups/skein-test-${work##*/}-$booted"
+  sh -c 'echo $$ >"$0/cgroup.procs"; exec "$@"' "$cgroups/skein-test-${work##*/}-$booted" \
     systemd-nspawn -qbD "$work/n$booted" --register=no --keep-unit --network-namespace-path="/run/netns/n$booted" \
     --capability=all --system-call-filter='@keyring bpf' --bind=/dev/net/tun \
     --console=read-only --resolv-conf=off --bind="$work/shared:/shared" "$@" \
@@ -77,7 +99,7 @@ halt() {
   pid=$(cat "$work/$1.pid")
   if kill "$pid"; then wait "$pid" || true; fi
   rm "$work/$1.pid"
-  find /sys/fs/cgroup -depth -type d -path "*/skein-test-$$-$1*" -delete
+  find /sys/fs/cgroup -depth -type d -path "*/skein-test-${work##*/}-$1*" -delete
 }
 
 # on N SCRIPT: runs a script on machine N.

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Emulated machines with sshd on a private network without outbound access. Needs root and QEMU.
-# A script gets its images from dist/machine/image, and then sources this file:
+# A script gets its images from dist/machine/image, and then sets `top` to the checkout and sources this file:
 #
 #   private "$@"                       # runs the script again from its start, in a network of its own
 #   repository "$image"                # only for a bare image
@@ -10,10 +10,12 @@
 #
 # Machine N is called mN and has the address 10.213.0.N, and the script has 10.213.0.254. `ssh -F $work/ssh_config`
 # knows the machines by name and address. The machines and the directory `work` go when the script ends.
+# shellcheck source=tools/part.sh
+. "${top:?}/tools/part.sh"
 
 private() {
   [ -n "${SKEIN_PRIVATE:-}" ] || SKEIN_PRIVATE=1 exec unshare --net "$0" "$@"
-  work=$(mktemp -d)
+  work=$(part_directory)
   trap clean_up EXIT
   trap 'exit 1' HUP INT TERM
   ip link set lo up

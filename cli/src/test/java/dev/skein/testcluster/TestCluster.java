@@ -1,12 +1,13 @@
 package dev.skein.testcluster;
 
-import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.dev.DevNode;
+import dev.skein.testing.DaemonLogs;
+import dev.skein.testing.Part;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -100,7 +101,7 @@ public final class TestCluster
       reset();
       return;
     }
-    root = Files.createTempDirectory(Path.of("/tmp"), "skt");
+    root = Part.createTempDirectory("skt");
     hook = new Thread(this::abandon, "kill-cluster");
     Runtime.getRuntime().addShutdownHook(hook);
     try {
@@ -338,19 +339,11 @@ public final class TestCluster
     throw failure;
   }
 
-  /// Prints the ends of the daemons' logs, and keeps the whole logs in the build's directory.
+  /// Prints the ends of the daemons' logs. [DaemonLogs] keeps the whole logs.
   private void printLogs() {
-    var kept = Path.of("target", "failed", directory().getFileName().toString());
     for (var node : all) {
       System.err.println("--- " + node.name() + "\n" + node.logTail());
-      try {
-        Files.createDirectories(kept);
-        Files.copy(node.log(), kept.resolve(node.name() + ".log"), REPLACE_EXISTING);
-      } catch (IOException e) {
-        System.err.println("its whole log could not be kept: " + e);
-      }
     }
-    System.err.println("whole logs: " + kept.toAbsolutePath());
   }
 
   /// Removes what would outlive a JVM that is ended in the middle of a story.
@@ -364,6 +357,7 @@ public final class TestCluster
 
   private void removeNodes() throws Exception {
     killNow();
+    DaemonLogs.save();
     try {
       for (var node : all) {
         node.remove();

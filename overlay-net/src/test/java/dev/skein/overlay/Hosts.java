@@ -1,6 +1,8 @@
 package dev.skein.overlay;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.file.StandardOpenOption.APPEND;
+import static java.nio.file.StandardOpenOption.CREATE;
 import static org.junit.jupiter.api.Assertions.assertAll;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -67,6 +69,11 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
   public void beforeEach(ExtensionContext context) throws IOException {
     assumeTrue("root".equals(System.getProperty("user.name")), "namespaces need root");
     directory = Files.createTempDirectory("overlay");
+    // For tools/sweep. The class that does this for other fixtures is in a later module.
+    var part = System.getenv().getOrDefault("SKEIN_PART", "");
+    if (!part.isEmpty()) {
+      Files.writeString(Path.of(part, "made"), directory.toRealPath() + "\n", CREATE, APPEND);
+    }
     cleanup.push(() -> Files.delete(directory));
     var resolver = Files.writeString(directory.resolve("resolv.conf"), "nameserver " + STRANGER);
     cleanup.push(() -> Files.delete(resolver));

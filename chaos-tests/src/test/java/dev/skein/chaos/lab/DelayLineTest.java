@@ -7,6 +7,7 @@ import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Programs;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.NeedsRoot;
+import dev.skein.testing.Part;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
@@ -19,6 +20,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -33,13 +35,14 @@ class DelayLineTest {
   private static final String NEAR_ADDRESS = "10.79.0.254";
   private static final String FAR_ADDRESS = "10.79.0.1";
 
-  private static final String PREFIX = "skein-line-" + ProcessHandle.current().pid();
+  private static final String PREFIX = "skein-line-" + UUID.randomUUID();
   private static final String HUB = PREFIX;
   private static final String FAR = PREFIX + "-far";
 
   @BeforeEach
   void makeNetworks() throws IOException {
     for (var namespace : List.of(HUB, FAR)) {
+      Part.recordNamespace(namespace);
       Programs.output("ip", "netns", "add", namespace);
       ip(namespace, "link set lo up");
     }

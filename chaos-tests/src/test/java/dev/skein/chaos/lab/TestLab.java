@@ -6,9 +6,12 @@ import dev.skein.chaos.check.LeaderTermsCheck.Leadership;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.FakeClocks;
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.cli.dev.ProcessStamp;
 import dev.skein.host.file.FileTree;
 import dev.skein.testcluster.FakeTime;
+import dev.skein.testing.DaemonLogs;
+import dev.skein.testing.Part;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -109,11 +112,15 @@ public final class TestLab extends Lab implements AutoCloseable {
   /// As the shorter form, with disks of another size.
   public static TestLab create(Path launcher, Plan plan, String diskSize) throws IOException {
     sweep(launcher);
-    var root = Files.createTempDirectory(ROOTS, ROOT_PREFIX);
+    var root = Part.createTempDirectory(ROOT_PREFIX);
+    Part.recordNamespace(NodeIsolation.of(root).hub());
     var self = ProcessHandle.current();
-    // Another process would sweep a lab whose owner's file is still empty.
-    Files.move(
-        Files.writeString(root.resolve(OWNER + ".new"), ProcessStamp.of(self)), ownerFile(root));
+    // The lab of a part is left to tools/sweep, which saves its logs first.
+    if (!Part.isRunning()) {
+      // Another process would sweep a lab whose owner's file is still empty.
+      Files.move(
+          Files.writeString(root.resolve(OWNER + ".new"), ProcessStamp.of(self)), ownerFile(root));
+    }
     var cluster = clusterIn(root, launcher.toString());
     try {
       var sandbox = plan.containers() ? Sandbox.create(root.resolve(SANDBOX)) : null;
@@ -140,6 +147,7 @@ public final class TestLab extends Lab implements AutoCloseable {
       }
       return new TestLab(root, launcher, sandbox);
     } catch (IOException | RuntimeException | Error e) {
+      DaemonLogs.save(root);
       remove(cluster);
       throw e;
     }
@@ -213,6 +221,7 @@ public final class TestLab extends Lab implements AutoCloseable {
   /// Removes the lab with everything that runs in it.
   @Override
   public void close() throws IOException {
+    DaemonLogs.save();
     remove(cluster());
   }
 

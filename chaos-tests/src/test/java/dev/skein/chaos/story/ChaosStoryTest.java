@@ -13,6 +13,7 @@ import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.Outcome;
+import dev.skein.testing.Part;
 import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -60,7 +61,7 @@ class ChaosStoryTest {
 
   @BeforeAll
   static void start() throws Exception {
-    root = Files.createTempDirectory("skein-chaos-story");
+    root = Part.createTempDirectory("skein-chaos-story");
     file = Files.writeString(root.resolve("experiment.yaml"), EXPERIMENT);
     laptop = new Laptop(root);
     laptop.start();
@@ -273,7 +274,7 @@ class ChaosStoryTest {
     var dashboard = Launcher.script().resolveSibling("dashboard");
     // The laptop does not reach npm's registry.
     Command.run(List.of(dashboard.resolve("install").toString()), Map.of()).ok();
-    var screenshots = Path.of("target", "failed", "browser").toAbsolutePath().toString();
+    var screenshots = Part.failed().resolve("browser").toString();
     var story =
         laptop.asUser(
             dashboard.resolve("drive"), "story", Laptop.IMAGE, Laptop.ADDRESS, screenshots);

@@ -8,7 +8,6 @@ import com.google.gson.JsonParser;
 import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.LabDisk;
 import dev.skein.chaos.lab.LabNode;
-import dev.skein.chaos.lab.PostMortem;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.chaos.story.HeldMigration.Moment;
 import dev.skein.cli.dev.DevNode;
@@ -17,7 +16,6 @@ import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -93,9 +91,9 @@ final class InterruptedMigrationStoryTest {
       cases.add(new Case(moment, "scale to 0", this::scaleToZero));
     }
     cases.add(new Case(Moment.COPYING, "full disk", this::fillDisk));
-    return cases.stream()
-        .filter(each -> CASES.matcher(each.name()).find())
-        .map(each -> DynamicTest.dynamicTest(each.name(), () -> run(each)));
+    cases.removeIf(each -> !CASES.matcher(each.name()).find());
+    assertThat(cases).as("the cases that SKEIN_CASES selects").isNotEmpty();
+    return cases.stream().map(each -> DynamicTest.dynamicTest(each.name(), () -> run(each)));
   }
 
   /// The case after a failure gets a new lab.
@@ -112,9 +110,6 @@ final class InterruptedMigrationStoryTest {
       play(each);
     } catch (IOException | RuntimeException | AssertionError e) {
       LOG.error("{} has failed", each.name(), e);
-      if (lab != null) {
-        PostMortem.keepLogs(lab, Path.of("target/migrations", each.name().replaceAll("\\W+", "-")));
-      }
       removeLab();
       throw e;
     }

@@ -1,8 +1,11 @@
 package dev.skein.chaos.story;
 
+import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.Outcome;
+import dev.skein.testing.DaemonLogs;
+import dev.skein.testing.Part;
 import dev.skein.worker.image.registry.RegistryConfig;
 import dev.skein.worker.sandbox.Sandbox;
 import dev.skein.worker.sandbox.Server;
@@ -35,6 +38,7 @@ final class Laptop implements AutoCloseable {
   /// @param root the directory of its local cluster
   Laptop(Path root) throws IOException {
     this.root = root;
+    Part.recordNamespace(NodeIsolation.of(root).hub());
     servers = root.resolve("servers");
     host = hold("--net", "--mount");
     world = hold("--net");
@@ -105,6 +109,9 @@ final class Laptop implements AutoCloseable {
   }
 
   Outcome skein(String... words) throws IOException, InterruptedException {
+    if (List.of(words).equals(List.of("dev", "down"))) {
+      DaemonLogs.save();
+    }
     return asUser(Launcher.script(), words);
   }
 

@@ -3,13 +3,11 @@ package dev.skein.chaos.story;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.lab.LabNode;
-import dev.skein.chaos.lab.PostMortem;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
@@ -31,9 +29,6 @@ final class VmStandbyStoryTest {
       lab.onNote(note -> LOG.info("{}", note));
       try (var guest = new WritingGuest(lab)) {
         play(lab, guest);
-      } catch (IOException | AssertionError e) {
-        PostMortem.keepLogs(lab, Path.of("target/failed/vm-standby"));
-        throw e;
       }
     }
   }

@@ -6,9 +6,9 @@ import dev.skein.host.file.FileTree;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.Outcome;
+import dev.skein.testing.Part;
 import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
@@ -33,7 +33,7 @@ class VolumeExercisesStoryTest {
 
   @BeforeAll
   static void start() throws Exception {
-    root = Files.createTempDirectory("skein-exercises");
+    root = Part.createTempDirectory("skein-exercises");
     laptop = new Laptop(root);
     laptop.start();
     skein("dev up --isolated").ok();

@@ -4,12 +4,14 @@ import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.host.process.Programs;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Launcher;
+import dev.skein.testing.Part;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 
 /// Debian's dockerd in namespaces of its own, as a Swarm of one node that runs no task. Needs root.
 public final class DockerSwarm implements AutoCloseable {
@@ -17,13 +19,14 @@ public final class DockerSwarm implements AutoCloseable {
   /// Where `tools/install-packages` unpacks it.
   private static final String PACKAGE = "/var/cache/skein-tests/docker.io";
 
-  private final String namespace = "skein-swarm-" + ProcessHandle.current().pid();
+  private final String namespace = "skein-swarm-" + UUID.randomUUID();
   private final Path directory;
   private final Process daemon;
 
   /// @param directory a short path, for its files
   public DockerSwarm(Path directory) throws IOException {
     this.directory = Files.createDirectories(directory);
+    Part.recordNamespace(namespace);
     Programs.output("ip", "netns", "add", namespace);
     Programs.output("ip", "-n", namespace, "link", "set", "lo", "up");
     var command = new ArrayList<>(NodeIsolation.inside(namespace));

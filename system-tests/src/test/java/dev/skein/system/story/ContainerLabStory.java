@@ -1,7 +1,6 @@
 package dev.skein.system.story;
 
 import static dev.skein.testcluster.Cli.words;
-import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
@@ -10,7 +9,6 @@ import dev.skein.cli.format.Json;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -27,15 +25,9 @@ abstract class ContainerLabStory {
   private static boolean failed;
 
   @RegisterExtension
-  static final TestExecutionExceptionHandler KEEP_LOGS =
+  static final TestExecutionExceptionHandler NOTE_FAILURE =
       (_, failure) -> {
         failed = true;
-        var kept = Path.of("target", "failed").resolve(lab.root().getFileName());
-        Files.createDirectories(kept);
-        for (var node : lab.nodes()) {
-          Files.copy(node.log(), kept.resolve(node.name() + ".log"), REPLACE_EXISTING);
-        }
-        System.err.println("the daemons' logs: " + kept.toAbsolutePath());
         throw failure;
       };
 

@@ -10,6 +10,8 @@ import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.Outcome;
+import dev.skein.testing.DaemonLogs;
+import dev.skein.testing.Part;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -34,8 +36,7 @@ final class TutorialMachines {
   private final Thread hook = new Thread(this::removeAll, "remove-machines");
 
   TutorialMachines() throws IOException {
-    // Sockets are made below it, so the path must be short.
-    root = Files.createTempDirectory(Path.of("/tmp"), "skein-tutorial");
+    root = Part.createTempDirectory("skein-tutorial");
     hub = root.getFileName().toString();
     nodes =
         IntStream.rangeClosed(1, 3)
@@ -47,6 +48,7 @@ final class TutorialMachines {
   /// Starts the machines and waits for their daemons. Call [#remove] also if this fails.
   void start() throws Exception {
     var sandbox = Sandbox.create(root.resolve("sandbox"));
+    Part.recordNamespace(hub);
     Programs.output("ip", "netns", "add", hub);
     ip(hub, "link add br0 up type bridge forward_delay 0");
     for (var node : nodes) {
@@ -68,6 +70,7 @@ final class TutorialMachines {
 
   private void connect(DevNode node) throws IOException {
     var own = namespace(node);
+    Part.recordNamespace(own);
     Programs.output("ip", "netns", "add", own);
     ip(hub, "link add %s up master br0 type veth peer eth0 netns %s".formatted(node.name(), own));
     ip(own, "link set lo up");
@@ -134,6 +137,7 @@ final class TutorialMachines {
 
   /// A step that fails does not stop the others.
   private void removeAll() {
+    DaemonLogs.save();
     var steps = new ArrayList<Executable>();
     nodes.forEach(node -> steps.add(() -> kill(node)));
     nodes.forEach(node -> steps.add(node::delete));

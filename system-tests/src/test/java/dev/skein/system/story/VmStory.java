@@ -14,6 +14,7 @@ import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.Ova;
+import dev.skein.testing.Part;
 import dev.skein.testing.ReleaseOnly;
 import dev.skein.worker.sandbox.BootSectors;
 import dev.skein.worker.sandbox.Guest;
@@ -358,7 +359,7 @@ abstract class VmStory extends ContainerLabStory {
     var dashboard = Launcher.script().resolveSibling("dashboard");
     // The node does not reach npm's registry.
     Command.run(List.of(dashboard.resolve("install").toString()), Map.of()).ok();
-    var screenshots = Path.of("target", "failed", "browser-machine").toAbsolutePath();
+    var screenshots = Part.failed().resolve("browser-machine");
     var node = lab.node("m1");
     var source = ps("erp", "{{.Node}}");
     Command.run(

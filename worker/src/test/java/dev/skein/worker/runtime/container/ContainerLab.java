@@ -8,6 +8,7 @@ import dev.skein.containerd.CreateLeaseRequest;
 import dev.skein.host.process.Polling;
 import dev.skein.model.task.TaskImages;
 import dev.skein.proto.v1.ContainerSpec;
+import dev.skein.testing.Part;
 import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.StartResources;
@@ -40,7 +41,7 @@ public final class ContainerLab {
 
   static final Duration LIMIT = Duration.ofMinutes(2);
 
-  public final Path directory = Files.createTempDirectory("skein-container");
+  public final Path directory = Part.createTempDirectory("skein-container");
   public final String daemonId = "test-" + UUID.randomUUID();
   public final PrivateRegistry registry;
 
@@ -56,6 +57,8 @@ public final class ContainerLab {
   public ContainerLab() throws Exception {
     assumeTrue(System.getProperty("user.name").equals("root"), "containerd is for root");
     try {
+      // tools/sweep needs the id to remove the containers.
+      Files.writeString(directory.resolve("daemon-id"), daemonId);
       var sandbox = Sandbox.create(directory);
       registry = sandbox.registry();
       layer = sandbox.layer();

@@ -6,6 +6,7 @@ import dev.skein.host.cgroup.ProcessContainment;
 import dev.skein.host.process.Polling;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessStat;
+import dev.skein.testing.Part;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskExit;
@@ -43,7 +44,7 @@ final class RuntimeLab implements AutoCloseable {
   }
 
   RuntimeLab(boolean cgroups, LogPolicy logs) throws IOException {
-    directory = Files.createTempDirectory("skein-runtime");
+    directory = Part.createTempDirectory("skein-runtime");
     this.cgroups = cgroups;
     this.logs = logs;
     runtime = open();

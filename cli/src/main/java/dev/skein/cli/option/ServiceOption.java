@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
 ///
 /// The package-private methods fill in a row while the table is built. It never changes afterwards.
 public final class ServiceOption {
+  /// Stands for the Compose key or the label that a row lacks.
+  static final String NONE = "";
+
   private final SpecPart part;
   private final String field;
   private final OptionType type;
@@ -33,15 +36,20 @@ public final class ServiceOption {
   private boolean exportsZero;
   private @Nullable String absentText;
 
-  /// @param field the name in the API's JSON
-  /// @param key the Compose key as a path below the service, such as `deploy.mode`; "" for none
-  /// @param label of the line in `service inspect --pretty`; "" for none
-  ServiceOption(SpecPart part, String field, OptionType type, String key, String label) {
+  private ServiceOption(SpecPart part, String field, OptionType type, String key, String label) {
     this.part = part;
     this.field = field;
     this.type = type;
     this.key = key;
     this.label = label;
+  }
+
+  /// @param field the name in the API's JSON
+  /// @param key the Compose key as a path below the service, such as `deploy.mode`; "" for none
+  /// @param label of the line in `service inspect --pretty`; "" for none
+  static ServiceOption row(
+      SpecPart part, String field, OptionType type, String key, String label) {
+    return new ServiceOption(part, field, type, key, label);
   }
 
   /// Gives the option a flag of `service create` and `service update`.

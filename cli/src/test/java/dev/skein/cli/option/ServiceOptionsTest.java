@@ -135,7 +135,7 @@ class ServiceOptionsTest {
 
   private static List<String> words(ServiceOption option) {
     return option.type().flag().choices().stream()
-        .filter(word -> !word.equals(ServiceOptions.AUTO))
+        .filter(word -> !word.equals(VmOptions.AUTO))
         .toList();
   }
 

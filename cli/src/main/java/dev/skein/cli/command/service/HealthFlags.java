@@ -5,7 +5,7 @@ import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.option.ServiceOptions;
+import dev.skein.cli.option.HealthOptions;
 import dev.skein.cli.option.SpecPart;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,7 +32,7 @@ final class HealthFlags {
       throw new UsageException(
           "--" + tests.get(0) + " conflicts with --" + tests.get(1) + ": a task has one check");
     }
-    ServiceOptions.HEALTH_OPTIONS.edit(spec, arguments);
+    HealthOptions.ROWS.edit(spec, arguments);
     if (disable) {
       SpecPart.HEALTH.in(spec).asMap().clear();
       Json.set(spec, TEST, NONE);
@@ -43,7 +43,7 @@ final class HealthFlags {
               ? " with --no-healthcheck"
               : ", because the service has --no-healthcheck: give it a check too, with"
                   + " --health-cmd, --health-http or --health-tcp";
-      for (String flag : ServiceOptions.HEALTH_OPTIONS.given(arguments)) {
+      for (String flag : HealthOptions.ROWS.given(arguments)) {
         arguments.warn("--" + flag + " has no effect" + why);
       }
     }

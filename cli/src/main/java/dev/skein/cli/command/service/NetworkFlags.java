@@ -66,7 +66,7 @@ final class NetworkFlags {
     if (!networks.isEmpty()) {
       Json.make(spec, "TaskTemplate").add("Networks", networks);
     }
-    ServiceOptions.NETWORK_OPTIONS.edit(spec, arguments);
+    ServiceOptions.NETWORK_ROWS.edit(spec, arguments);
   }
 
   /// Applies `--network-rm`. An id works even if the network no longer exists.
@@ -120,6 +120,6 @@ final class NetworkFlags {
       Json.texts(each, "Aliases").forEach(alias -> line.append(", alias ").append(alias));
       sheet.item(line.toString());
     }
-    ServiceOptions.NETWORK_OPTIONS.show("Aliases", Json.object(service, "Spec"), sheet);
+    ServiceOptions.NETWORK_ROWS.show("Aliases", Json.object(service, "Spec"), sheet);
   }
 }

@@ -8,7 +8,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.option.ServiceOptions;
+import dev.skein.cli.option.ScheduleOptions;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -30,12 +30,12 @@ final class ScheduleFlags {
         arguments.warn("--schedule-rm removes nothing: the service has no schedule");
       }
     }
-    List<String> given = ServiceOptions.SCHEDULE_OPTIONS.given(arguments);
+    List<String> given = ScheduleOptions.ROWS.given(arguments);
     if (!given.isEmpty() && !arguments.has("schedule") && Json.at(spec, "Schedule") == null) {
       throw new UsageException(
           "--" + given.getFirst() + " is of a job's schedule: give it one with --schedule");
     }
-    ServiceOptions.SCHEDULE_OPTIONS.edit(spec, arguments);
+    ScheduleOptions.ROWS.edit(spec, arguments);
   }
 
   /// The time until a scheduled job's next run, as text; null without a schedule.
@@ -56,7 +56,7 @@ final class ScheduleFlags {
       return;
     }
     sheet.heading("Schedule");
-    ServiceOptions.SCHEDULE_OPTIONS.show(Json.object(service, "Spec"), sheet);
+    ScheduleOptions.ROWS.show(Json.object(service, "Spec"), sheet);
     String next = Json.text(service, "JobStatus.NextExecution");
     sheet.inner("Next Run", next.isEmpty() ? "none: suspended" : next);
     String last = Json.text(service, "JobStatus.LastExecution");

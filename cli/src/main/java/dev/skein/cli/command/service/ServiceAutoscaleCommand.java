@@ -10,7 +10,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.option.ServiceOptions;
+import dev.skein.cli.option.AutoscaleOptions;
 import java.io.IOException;
 import java.util.List;
 import java.util.Set;
@@ -27,7 +27,7 @@ final class ServiceAutoscaleCommand {
             "Scale a service with its load, within bounds."
                 + " Without options, show how it is scaled. With --min 0 it has no tasks while"
                 + " nobody uses it; the first connections then wait until one is ready.")
-        .flags(ServiceOptions.AUTOSCALE_OPTIONS.flags(true))
+        .flags(AutoscaleOptions.ROWS.flags(true))
         .flags(Flag.bool("off", "Stop autoscaling"))
         .naming(Naming.SERVICES)
         .examples(
@@ -71,7 +71,7 @@ final class ServiceAutoscaleCommand {
     if (Stream.of("target-cpu", "target-connections", "target-rps").anyMatch(arguments::has)) {
       List.of("TargetCPU", "TargetConnections", "TargetRPS").forEach(autoscale::remove);
     }
-    ServiceOptions.AUTOSCALE_OPTIONS.edit(spec, arguments);
+    AutoscaleOptions.ROWS.edit(spec, arguments);
   }
 
   /// A service's autoscaling settings, in one or two lines.

@@ -10,6 +10,11 @@ import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.InspectPrinter;
 import dev.skein.cli.framework.PrettyFields;
+import dev.skein.cli.option.ContainerOptions;
+import dev.skein.cli.option.HealthOptions;
+import dev.skein.cli.option.PlacementOptions;
+import dev.skein.cli.option.ReplacementOptions;
+import dev.skein.cli.option.ResourceOptions;
 import dev.skein.cli.option.ServiceOptions;
 import dev.skein.cli.option.SpecPart;
 import dev.skein.cli.value.TemplateRuntime;
@@ -47,19 +52,19 @@ final class ServiceInspectCommand {
     PrettyFields sheet = new PrettyFields();
     sheet.line("ID", Json.text(service, "ID"));
     sheet.line("Name", Json.text(service, "Spec.Name"));
-    ServiceOptions.LABEL_OPTIONS.show(spec, sheet);
+    ServiceOptions.LABEL_ROWS.show(spec, sheet);
     mode(service, sheet);
     sheet.section("UpdateStatus");
     sheet.innerIf("State", Json.text(service, "UpdateStatus.State"));
     sheet.innerIf("Started", Json.text(service, "UpdateStatus.StartedAt"));
     sheet.innerIf("Completed", Json.text(service, "UpdateStatus.CompletedAt"));
     sheet.innerIf("Message", Json.text(service, "UpdateStatus.Message"));
-    ServiceOptions.PLACEMENT_OPTIONS.show("Placement", spec, sheet);
+    PlacementOptions.ROWS.show("Placement", spec, sheet);
     if (!SpecPart.UPDATE.in(spec).isEmpty()) {
-      ServiceOptions.UPDATE_OPTIONS.show("UpdateConfig", spec, sheet);
+      ReplacementOptions.UPDATE_ROWS.show("UpdateConfig", spec, sheet);
     }
     if (!SpecPart.ROLLBACK.in(spec).isEmpty()) {
-      ServiceOptions.ROLLBACK_OPTIONS.show("RollbackConfig", spec, sheet);
+      ReplacementOptions.ROLLBACK_ROWS.show("RollbackConfig", spec, sheet);
     }
     if (TemplateRuntime.of(Json.object(spec, "TaskTemplate")).hasImage()) {
       sheet.heading("ContainerSpec");
@@ -67,14 +72,14 @@ final class ServiceInspectCommand {
     } else {
       sheet.heading("ProcessSpec");
     }
-    ServiceOptions.CONTAINER_OPTIONS.show(spec, sheet);
-    ServiceOptions.HEALTH_OPTIONS.show("Healthcheck", spec, sheet);
-    ServiceOptions.RESTART_OPTIONS.show("RestartPolicy", spec, sheet);
+    ContainerOptions.ROWS.show(spec, sheet);
+    HealthOptions.ROWS.show("Healthcheck", spec, sheet);
+    ReplacementOptions.RESTART_ROWS.show("RestartPolicy", spec, sheet);
     VmFlags.show(spec, sheet);
     sheet.map("Shipped From", spec, "ShippedFrom");
     SecretAndConfigFlags.show(spec, sheet);
-    ServiceOptions.RESERVATION_OPTIONS.show("Resource Reservations", spec, sheet);
-    ServiceOptions.LIMIT_OPTIONS.show("Resource Limits", spec, sheet);
+    ResourceOptions.RESERVATION_ROWS.show("Resource Reservations", spec, sheet);
+    ResourceOptions.LIMIT_ROWS.show("Resource Limits", spec, sheet);
     NetworkFlags.show(service, sheet);
     sheet.line("Endpoint Mode", endpointMode(service));
     PortFlags.show(Json.array(service, "Endpoint.Ports"), sheet);
@@ -89,7 +94,7 @@ final class ServiceInspectCommand {
     sheet.innerIf("Stopped", Json.text(service, "Stopped"));
     sheet.innerIf("Max Concurrent", Json.text(mode, "ReplicatedJob.MaxConcurrent"));
     sheet.innerIf("Total Completions", Json.text(mode, "ReplicatedJob.TotalCompletions"));
-    ServiceOptions.SERVICE_OPTIONS.show(Json.object(service, "Spec"), sheet);
+    ServiceOptions.SERVICE_ROWS.show(Json.object(service, "Spec"), sheet);
     if (Json.at(service, "JobStatus") != null) {
       sheet.heading("JobStatus");
       sheet.inner("Iteration", Json.text(service, "JobStatus.JobIteration.Index"));

@@ -6,7 +6,11 @@ import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.option.ContainerOptionTypes;
+import dev.skein.cli.option.ContainerOptions;
 import dev.skein.cli.option.ListOptionEditor;
+import dev.skein.cli.option.PlacementOptions;
+import dev.skein.cli.option.ReplacementOptions;
+import dev.skein.cli.option.ResourceOptions;
 import dev.skein.cli.option.ServiceOptions;
 import dev.skein.cli.option.SpecPart;
 import dev.skein.cli.value.KeyValue;
@@ -27,31 +31,31 @@ final class ServiceSpecEdit {
   /// Applies the options that `create` and `update` share, except secrets, configs and new
   /// variables.
   static void apply(JsonObject spec, Arguments arguments) {
-    ServiceOptions.LIMIT_OPTIONS.edit(spec, arguments);
-    ServiceOptions.RESTART_OPTIONS.edit(spec, arguments);
+    ResourceOptions.LIMIT_ROWS.edit(spec, arguments);
+    ReplacementOptions.RESTART_ROWS.edit(spec, arguments);
     HealthFlags.apply(spec, arguments);
-    ServiceOptions.CONTAINER_OPTIONS.edit(spec, arguments);
+    ContainerOptions.ROWS.edit(spec, arguments);
     arguments.copy("isolation", spec, CONTAINER + "Isolation");
     VmFlags.apply(spec, arguments);
     ScheduleFlags.apply(spec, arguments);
     VolumeBackupFlags.apply(spec, arguments);
     StandbyFlags.apply(spec, arguments);
-    ServiceOptions.RESERVATION_OPTIONS.edit(spec, arguments);
+    ResourceOptions.RESERVATION_ROWS.edit(spec, arguments);
     NetworkFlags.apply(spec, arguments);
     RouteFlags.apply(spec, arguments);
-    ServiceOptions.UPDATE_OPTIONS.edit(spec, arguments);
-    ServiceOptions.ROLLBACK_OPTIONS.edit(spec, arguments);
+    ReplacementOptions.UPDATE_ROWS.edit(spec, arguments);
+    ReplacementOptions.ROLLBACK_ROWS.edit(spec, arguments);
     for (JsonObject config : List.of(SpecPart.UPDATE.in(spec), SpecPart.ROLLBACK.in(spec))) {
       if (!config.isEmpty() && !config.has("Parallelism")) {
         // The API takes an absent number for 0, which means all at once.
         config.addProperty("Parallelism", 1);
       }
     }
-    ServiceOptions.SERVICE_OPTIONS.edit(spec, arguments);
+    ServiceOptions.SERVICE_ROWS.edit(spec, arguments);
     arguments.all("replicas", Long.class).forEach(replicas -> setReplicas(spec, replicas));
     arguments.all("max-concurrent", Long.class).forEach(most -> setMaxConcurrent(spec, most));
-    ServiceOptions.LABEL_OPTIONS.edit(spec, arguments);
-    ServiceOptions.PLACEMENT_OPTIONS.edit(spec, arguments);
+    ServiceOptions.LABEL_ROWS.edit(spec, arguments);
+    PlacementOptions.ROWS.edit(spec, arguments);
     PortFlags.apply(spec, arguments);
   }
 

@@ -6,7 +6,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.option.ServiceOptions;
+import dev.skein.cli.option.VolumeOptions;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.StandbyConfig;
 
@@ -24,7 +24,7 @@ final class StandbyFlags {
 
   /// Applies the options to a service's spec.
   static void apply(JsonObject spec, Arguments arguments) {
-    var given = ServiceOptions.STANDBY_OPTIONS.given(arguments);
+    var given = VolumeOptions.STANDBY_ROWS.given(arguments);
     if (arguments.has("standby") && !arguments.is("standby")) {
       if (!given.isEmpty()) {
         throw new UsageException(
@@ -35,7 +35,7 @@ final class StandbyFlags {
       if (!(spec.get(SETTING) instanceof JsonObject)) {
         spec.add(SETTING, new JsonObject());
       }
-      ServiceOptions.STANDBY_OPTIONS.edit(spec, arguments);
+      VolumeOptions.STANDBY_ROWS.edit(spec, arguments);
     }
   }
 
@@ -45,7 +45,7 @@ final class StandbyFlags {
       var setting = ProtoJson.fromAnswer(json, StandbyConfig.getDefaultInstance());
       var effective = new JsonObject();
       effective.add(SETTING, ProtoJson.toJson(StandbySettings.withDefaults(setting)));
-      ServiceOptions.STANDBY_OPTIONS.show("Standby", effective, sheet);
+      VolumeOptions.STANDBY_ROWS.show("Standby", effective, sheet);
     }
   }
 }

@@ -11,8 +11,8 @@ import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.option.ListOptionEditor;
 import dev.skein.cli.option.ServiceOption;
-import dev.skein.cli.option.ServiceOptions;
 import dev.skein.cli.option.SpecPart;
+import dev.skein.cli.option.VmOptions;
 import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.cli.value.VmValues;
 import dev.skein.model.service.RuntimeKind;
@@ -85,13 +85,13 @@ final class VmFlags {
       if (arguments.is("eject")) {
         vm.remove("BootCDROM");
       }
-      ServiceOptions.VM_OPTIONS.edit(spec, arguments);
+      VmOptions.ROWS.edit(spec, arguments);
       // User data is the user's own text, whatever it says.
-      JsonElement auto = Json.of(ServiceOptions.AUTO);
+      JsonElement auto = Json.of(VmOptions.AUTO);
       vm.entrySet()
           .removeIf(field -> !field.getKey().equals("UserData") && field.getValue().equals(auto));
     } else {
-      ServiceOptions.VM_OPTIONS.given(arguments).forEach(VmFlags::refuse);
+      VmOptions.ROWS.given(arguments).forEach(VmFlags::refuse);
       boolean isSystem = Json.flag(spec, SpecPart.CONTAINER.path("System"));
       Stream.concat(create().stream(), update().stream())
           .map(Flag::name)
@@ -112,7 +112,7 @@ final class VmFlags {
       VmSpec vm = Vms.filled(ProtoJson.fromAnswer(json, VmSpec.getDefaultInstance()), Map.of());
       JsonObject filled = new JsonObject();
       Json.set(filled, "TaskTemplate.VM", ProtoJson.toJson(vm));
-      ServiceOptions.VM_OPTIONS.show("Virtual Machine", filled, sheet);
+      VmOptions.ROWS.show("Virtual Machine", filled, sheet);
     }
   }
 

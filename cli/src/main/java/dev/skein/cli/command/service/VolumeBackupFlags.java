@@ -7,7 +7,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.framework.UsageException;
-import dev.skein.cli.option.ServiceOptions;
+import dev.skein.cli.option.VolumeOptions;
 import dev.skein.common.time.GoDuration;
 import dev.skein.model.volume.BackupSettings;
 import dev.skein.proto.v1.VolumeBackupConfig;
@@ -59,7 +59,7 @@ final class VolumeBackupFlags {
   static void apply(JsonObject spec, Arguments arguments) {
     var given =
         Stream.concat(
-                ServiceOptions.BACKUP_OPTIONS.given(arguments).stream(), Stream.of(KEEP.name()))
+                VolumeOptions.BACKUP_ROWS.given(arguments).stream(), Stream.of(KEEP.name()))
             .filter(arguments::has)
             .findFirst();
     if (arguments.is("backup-rm")) {
@@ -83,7 +83,7 @@ final class VolumeBackupFlags {
     if (arguments.has("backup-schedule") && arguments.text("backup-schedule", "").isEmpty()) {
       setting.remove("Timezone");
     }
-    ServiceOptions.BACKUP_OPTIONS.edit(spec, arguments);
+    VolumeOptions.BACKUP_ROWS.edit(spec, arguments);
     for (var counts : arguments.all("backup-keep", JsonObject.class)) {
       PERIODS.forEach(period -> setting.remove(field(period)));
       setting.asMap().putAll(counts.asMap());
@@ -97,7 +97,7 @@ final class VolumeBackupFlags {
     }
     var setting = ProtoJson.fromAnswer(json, VolumeBackupConfig.getDefaultInstance());
     sheet.heading("Volume Backup");
-    ServiceOptions.BACKUP_OPTIONS.show(spec, sheet);
+    VolumeOptions.BACKUP_ROWS.show(spec, sheet);
     sheet.inner("Consistency", BackupSettings.word(BackupSettings.consistency(setting)));
     sheet.innerIf("Command", String.join(" ", setting.getCommandList()));
     if (setting.hasPauseLimit()) {

@@ -1,0 +1,128 @@
+package dev.skein.cli.option;
+
+import static dev.skein.cli.option.OptionType.BYTES;
+import static dev.skein.cli.option.OptionType.COMMAND;
+import static dev.skein.cli.option.OptionType.DURATION;
+import static dev.skein.cli.option.OptionType.PAIRS;
+import static dev.skein.cli.option.OptionType.SWITCH;
+import static dev.skein.cli.option.OptionType.TEXT;
+import static dev.skein.cli.option.OptionType.TEXTS;
+import static dev.skein.cli.option.ServiceOption.NONE;
+import static dev.skein.cli.option.ServiceOption.row;
+import static dev.skein.cli.option.SpecPart.CONTAINER;
+import static dev.skein.cli.option.SpecPart.DNS;
+import static dev.skein.cli.option.SpecPart.LOG;
+import static dev.skein.cli.option.SpecPart.OWNERS;
+
+/// The rows of [ServiceOptions] for a service's containers.
+public final class ContainerOptions {
+  public static final OptionGroup ROWS =
+      new OptionGroup(
+          row(CONTAINER, "Image", TEXT, NONE, NONE)
+              .flag("image", "Image that tasks run")
+              .onlyForUpdate(),
+          row(CONTAINER, "Command", ContainerOptionTypes.ENTRYPOINT, "entrypoint", "Command")
+              .flag("entrypoint", "Program with leading arguments")
+              .exportsZero(),
+          row(CONTAINER, "Args", COMMAND, "command", "Args")
+              .flag("args", "Arguments of the command, as one text")
+              .onlyForUpdate(),
+          row(CONTAINER, "Env", ContainerOptionTypes.ENVIRONMENT, "environment", "Env")
+              .flag("env", 'e', "Set an environment variable")
+              .addAndRemove("Add or change an environment variable", "Remove a variable"),
+          row(CONTAINER, "Dir", TEXT, "working_dir", "Dir")
+              .flag("workdir", 'w', "Directory that tasks start in"),
+          row(CONTAINER, "User", TEXT, "user", "User")
+              .flag("user", 'u', "User that tasks run as (NAME|UID[:GROUP|GID])"),
+          row(CONTAINER, "StopSignal", TEXT, "stop_signal", "StopSignal")
+              .flag("stop-signal", "Signal that stops a task"),
+          row(CONTAINER, "StopGracePeriod", DURATION, "stop_grace_period", "StopGracePeriod")
+              .flag("stop-grace-period", "How long a task may take to stop")
+              .byDefault("10s; 2m for virtual machines"),
+          row(CONTAINER, "Hostname", TEXT, "hostname", "Hostname")
+              .flag("hostname", "Host name that containers see"),
+          row(CONTAINER, "Init", SWITCH, "init", "Init")
+              .flag("init", "Run an init that forwards signals and reaps processes")
+              .exportsZero(),
+          row(CONTAINER, "System", SWITCH, "x-skein.system", "System")
+              .flag("system", "Run system containers: the image's own init is process 1"),
+          row(CONTAINER, "TTY", SWITCH, "tty", "TTY")
+              .flag("tty", 't', "Give containers a terminal"),
+          row(CONTAINER, "OpenStdin", SWITCH, "stdin_open", "OpenStdin")
+              .flag("interactive", 'i', "Keep the containers' standard input open"),
+          row(CONTAINER, "ReadOnly", SWITCH, "read_only", "ReadOnly")
+              .flag("read-only", "Make the containers' root file system read-only"),
+          row(CONTAINER, "Privileged", SWITCH, "privileged", "Privileged")
+              .flag(
+                  "privileged",
+                  "Give containers all capabilities and devices, on nodes that allow it"),
+          row(CONTAINER, "HostPID", ContainerOptionTypes.HOST_PID, "pid", "HostPID")
+              .flag("pid", "Whose processes containers see; host only on nodes that allow it"),
+          row(CONTAINER, "IPCShareable", SWITCH, NONE, "IPCShareable"),
+          row(
+                  CONTAINER,
+                  "OomScoreAdj",
+                  ContainerOptionTypes.OOM_SCORE,
+                  "oom_score_adj",
+                  "OomScoreAdj")
+              .flag(
+                  "oom-score-adj",
+                  "How soon a node out of memory kills the containers, -1000 to 1000"),
+          row(OWNERS, "Network", TEXT, NONE, "Network of"),
+          row(OWNERS, "PID", TEXT, NONE, "PID of"),
+          row(OWNERS, "IPC", TEXT, NONE, "IPC of"),
+          row(CONTAINER, "ShmSize", BYTES, "shm_size", "ShmSize")
+              .flag("shm-size", "Size of /dev/shm")
+              .byDefault("64M"),
+          row(CONTAINER, "Privileges", SecurityOptionTypes.PRIVILEGES, "security_opt", "Privileges")
+              .flag(
+                  "security-opt",
+                  "no-new-privileges[=false], seccomp=default|unconfined|FILE or"
+                      + " apparmor=default|unconfined"),
+          row(CONTAINER, "Groups", TEXTS, "group_add", "Groups")
+              .listFlag("group", "a group of the container's user", "NAME|GID"),
+          row(
+                  CONTAINER,
+                  "CapabilityAdd",
+                  SecurityOptionTypes.ADDED_CAPABILITIES,
+                  "cap_add",
+                  "CapabilityAdd")
+              .flag("cap-add", "Add a Linux capability, or ALL"),
+          row(
+                  CONTAINER,
+                  "CapabilityDrop",
+                  SecurityOptionTypes.DROPPED_CAPABILITIES,
+                  "cap_drop",
+                  "CapabilityDrop")
+              .flag("cap-drop", "Drop a Linux capability, or ALL"),
+          row(CONTAINER, "Hosts", ContainerOptionTypes.HOSTS, "extra_hosts", "Hosts")
+              .listFlag("host", "a name of /etc/hosts", "NAME:ADDRESS"),
+          row(DNS, "Nameservers", ContainerOptionTypes.NAMES, "dns", "DNS Nameservers")
+              .listFlag("dns", "a DNS server", "ADDRESS"),
+          row(DNS, "Search", ContainerOptionTypes.NAMES, "dns_search", "DNS Search")
+              .listFlag("dns-search", "a DNS search domain", "DOMAIN"),
+          row(DNS, "Options", ContainerOptionTypes.NAMES, "dns_opt", "DNS Options")
+              .listFlag("dns-option", "a DNS option", "NAME[:VALUE]"),
+          row(CONTAINER, "Ulimits", ContainerOptionTypes.ULIMITS, "ulimits", "Ulimit")
+              .listFlag("ulimit", "a ulimit", "NAME=SOFT[:HARD]"),
+          row(CONTAINER, "Devices", ContainerOptionTypes.DEVICES, "devices", "Device")
+              .listFlag("device", "a device of the node", "PATH[:PATH][:rwm]"),
+          row(CONTAINER, "Mounts", ContainerOptionTypes.MOUNTS, NONE, "Mount")
+              .flag("mount", "Add a mount: type=volume|bind|tmpfs|image,source=,target=[,readonly]")
+              .addAndRemove("Remove a mount by its target"),
+          row(LOG, "Name", ContainerOptionTypes.LOG_DRIVER, "logging.driver", "Log Driver")
+              .flag("log-driver", "json-file or local; logs stay on the nodes with any other too"),
+          // Maps come last, because each has a heading of its own.
+          row(LOG, "Options", PAIRS, "logging.options", "Log Options")
+              .flag("log-opt", "How much log is kept: max-size=10m, max-file=3"),
+          row(
+                  CONTAINER,
+                  "Sysctls",
+                  OptionType.pairs(gone -> gone.split("=", 2)[0]),
+                  "sysctls",
+                  "Sysctls")
+              .flag("sysctl", "Set a kernel setting of the container: NAME=VALUE")
+              .addAndRemove("Remove a kernel setting"));
+
+  private ContainerOptions() {}
+}

@@ -1,0 +1,51 @@
+package dev.skein.cli.option;
+
+import static dev.skein.cli.option.OptionType.BYTES;
+import static dev.skein.cli.option.OptionType.CPUS;
+import static dev.skein.cli.option.OptionType.LIMIT;
+import static dev.skein.cli.option.ServiceOption.row;
+import static dev.skein.cli.option.SpecPart.LIMITS;
+import static dev.skein.cli.option.SpecPart.RESERVATIONS;
+
+import dev.skein.common.text.Quantity;
+
+/// The rows of [ServiceOptions] for the limits and reservations of a service's tasks.
+public final class ResourceOptions {
+  /// A Compose file may write -1 for no limit.
+  private static final OptionType MEMORY_LIMIT =
+      BYTES.read(given -> given.read(text -> text.equals("-1") ? 0 : Quantity.bytes(text)));
+
+  private static final OptionType PIDS_LIMIT =
+      LIMIT.read(given -> given.integer().map(most -> Math.max(0, most)));
+
+  public static final OptionGroup LIMIT_ROWS =
+      new OptionGroup(
+          row(LIMITS, "NanoCPUs", CPUS, "deploy.resources.limits.cpus", "CPU")
+              .flag("limit-cpu", "Most CPUs of a task")
+              .olderKey("cpus"),
+          row(LIMITS, "MemoryBytes", MEMORY_LIMIT, "deploy.resources.limits.memory", "Memory")
+              .flag("limit-memory", "Most memory of a task")
+              .olderKey("mem_limit"),
+          row(LIMITS, "Pids", PIDS_LIMIT, "deploy.resources.limits.pids", "Processes")
+              .flag("limit-pids", "Most processes of a task")
+              .olderKey("pids_limit"));
+
+  public static final OptionGroup RESERVATION_ROWS =
+      new OptionGroup(
+          row(RESERVATIONS, "NanoCPUs", CPUS, "deploy.resources.reservations.cpus", "CPU")
+              .flag("reserve-cpu", "CPUs kept for a task"),
+          row(RESERVATIONS, "MemoryBytes", BYTES, "deploy.resources.reservations.memory", "Memory")
+              .flag("reserve-memory", "Memory kept for a task")
+              .olderKey("mem_reservation"),
+          row(
+                  RESERVATIONS,
+                  "GenericResources",
+                  PlacementOptionTypes.GENERIC_RESOURCES,
+                  "deploy.resources.reservations.generic_resources",
+                  "Generic Resources")
+              .flag("generic-resource", "Generic resource for each task, for example gpu=1")
+              .addAndRemove(
+                  "Add or change a generic resource", "Remove a generic resource by its kind"));
+
+  private ResourceOptions() {}
+}

@@ -1,0 +1,36 @@
+package dev.skein.cli.option;
+
+import static dev.skein.cli.option.OptionType.TEXT;
+import static dev.skein.cli.option.OptionType.choice;
+import static dev.skein.cli.option.ServiceOption.row;
+import static dev.skein.cli.option.SpecPart.SCHEDULE;
+
+import dev.skein.proto.v1.ScheduleConcurrency;
+
+/// The rows of [ServiceOptions] for a job's schedule.
+public final class ScheduleOptions {
+  public static final OptionGroup ROWS =
+      new OptionGroup(
+          row(SCHEDULE, "Expression", TEXT.named("cron"), "x-skein.schedule.cron", "Expression")
+              .flag(
+                  "schedule",
+                  "When a job runs: five cron fields, or six with the second first, or @daily and"
+                      + " the like")
+              .shownIfAbsent(""),
+          row(SCHEDULE, "Timezone", TEXT.named("zone"), "x-skein.schedule.timezone", "Time Zone")
+              .flag(
+                  "schedule-timezone",
+                  "Time zone of the schedule, for example Europe/Berlin; UTC by default")
+              .shownIfAbsent("UTC"),
+          row(
+                  SCHEDULE,
+                  "Concurrency",
+                  choice(ScheduleConcurrency::values, "forbid", "allow", "replace"),
+                  "x-skein.schedule.concurrency",
+                  "Concurrency")
+              .flag("concurrency", "Policy for overlapping runs")
+              .byDefault("forbid")
+              .shownIfAbsent("forbid"));
+
+  private ScheduleOptions() {}
+}

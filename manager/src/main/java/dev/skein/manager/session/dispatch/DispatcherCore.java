@@ -156,7 +156,7 @@ public final class DispatcherCore {
     drains.opened(state, nodeId);
     feeds.forEach(feed -> feed.assigned(nodeId, opened.featureLevel, state));
     try {
-      reports.report(opened, hello.getTasksList(), now);
+      reports.takeStatuses(opened, hello.getTasksList(), now);
     } catch (StatusException refused) {
       end(opened, refused, now);
     }
@@ -169,7 +169,7 @@ public final class DispatcherCore {
   }
 
   private void described(String nodeId, NodeDescription told) {
-    reports.described(nodeId, told, description -> heartbeats.described(nodeId, description));
+    reports.takeDescription(nodeId, told, description -> heartbeats.described(nodeId, description));
   }
 
   /// An agent sent a message. Ignored if its session has ended.
@@ -193,7 +193,7 @@ public final class DispatcherCore {
         var answer = Heartbeat.newBuilder().setSlackMillis((int) timing.slack().toMillis());
         sessions.send(from, DispatcherMessage.newBuilder().setHeartbeat(answer));
       }
-      case TASK_STATUSES -> reports.report(from, message.getTaskStatuses(), now);
+      case TASK_STATUSES -> reports.takeStatuses(from, message.getTaskStatuses(), now);
       // No limit: the list may name every task of the cluster.
       case MESH_DRAINED -> drains.letGo(from.nodeId, message.getMeshDrained().getTaskIdsList());
       case NETWORKS_APPLIED ->
@@ -201,10 +201,10 @@ public final class DispatcherCore {
       case ROUTING_APPLIED, VOLUME_REPORT ->
           feeds.forEach(feed -> feed.received(from.nodeId, message));
       case STATS -> {
-        reports.measured(from.nodeId, message.getStats());
+        reports.takeStats(from.nodeId, message.getStats());
         volumes.received(from.nodeId, message);
       }
-      case MESH_WAITING -> reports.wanted(message.getMeshWaiting().getServiceIdsList());
+      case MESH_WAITING -> reports.takeWaitingServices(message.getMeshWaiting().getServiceIdsList());
       case DESCRIPTION -> {
         described(from.nodeId, message.getDescription());
         networks.subscribe(from.nodeId, message.getDescription());
@@ -311,7 +311,7 @@ public final class DispatcherCore {
   /// A proposal ended.
   public List<DispatchEffect> proposed(long proposal, ProposalOutcome outcome, Instant now) {
     if (!heartbeats.proposed(proposal, outcome, now)) {
-      reports.proposed(proposal, outcome, now);
+      reports.handleOutcome(proposal, outcome, now);
       if (!(outcome instanceof ProposalOutcome.Committed)) {
         feeds.forEach(feed -> feed.proposalFailed(proposal, now));
       }
@@ -431,7 +431,7 @@ public final class DispatcherCore {
     var period = timing.period();
     timing = timing(state);
     heartbeats.timing(timing);
-    reports.period(timing.period());
+    reports.setPeriod(timing.period());
     if (!period.equals(timing.period())) {
       // Agents learn the period when a session is accepted; accept again to change it.
       for (var session : sessions.all()) {
@@ -482,7 +482,7 @@ public final class DispatcherCore {
     sessions.close(session);
     networks.unsubscribe(session.nodeId);
     feeds.forEach(feed -> feed.closed(session.nodeId));
-    reports.closed(session);
+    reports.forgetSession(session);
   }
 
   /// Collects the effects of everything pending.

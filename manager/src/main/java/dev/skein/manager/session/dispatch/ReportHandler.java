@@ -52,11 +52,11 @@ final class ReportHandler {
     state = next;
   }
 
-  void period(Duration next) {
+  void setPeriod(Duration next) {
     period = next;
   }
 
-  void closed(NodeSession session) {
+  void forgetSession(NodeSession session) {
     statuses.closed(session.key);
   }
 
@@ -71,12 +71,12 @@ final class ReportHandler {
   }
 
   /// Takes statuses, and acknowledges them once they are in the log.
-  void report(NodeSession from, TaskStatusReport report, Instant now) throws StatusException {
-    report(from, report.getUpdatesList(), now);
+  void takeStatuses(NodeSession from, TaskStatusReport report, Instant now) throws StatusException {
+    takeStatuses(from, report.getUpdatesList(), now);
     statuses.acknowledge(from.key, from.nodeId, report.getSequence(), now);
   }
 
-  void report(NodeSession from, Collection<TaskStatusUpdate> updates, Instant now)
+  void takeStatuses(NodeSession from, Collection<TaskStatusUpdate> updates, Instant now)
       throws StatusException {
     requireFew(updates.size(), "statuses");
     var intake = new ReportSanitizer();
@@ -97,13 +97,13 @@ final class ReportHandler {
       }
       var status = new NodeReportSanitizer(intake).status(update.getStatus());
       if (status != null) {
-        told(task, NodeReportSanitizer.atLevel(FeatureLevels.level(state.cluster()), status), now);
+        queueStatus(task, NodeReportSanitizer.atLevel(FeatureLevels.level(state.cluster()), status), now);
       }
     }
-    remark(from.nodeId, intake);
+    warnOfRemarks(from.nodeId, intake);
   }
 
-  private void told(Task task, TaskStatus status, Instant now) {
+  private void queueStatus(Task task, TaskStatus status, Instant now) {
     var change =
         TaskStatusChange.newBuilder()
             .setTaskId(task.getId())
@@ -140,17 +140,17 @@ final class ReportHandler {
   }
 
   /// Whether the status is valid and new. Other statuses would only fill the log.
-  private static boolean isNews(Task task, TaskStatus told) {
+  private static boolean isNews(Task task, TaskStatus reported) {
     var known = task.getStatus();
-    return TaskStates.mayBecome(known.getState(), told.getState())
-        ? told.getState() != TaskState.TASK_STATE_ORPHANED
-            && !TaskStates.isBefore(told.getState(), TaskState.TASK_STATE_ACCEPTED)
-        : told.getState() == known.getState()
-            && !TaskStates.isTerminal(told.getState())
-            && !told.equals(known);
+    return TaskStates.mayBecome(known.getState(), reported.getState())
+        ? reported.getState() != TaskState.TASK_STATE_ORPHANED
+            && !TaskStates.isBefore(reported.getState(), TaskState.TASK_STATE_ACCEPTED)
+        : reported.getState() == known.getState()
+            && !TaskStates.isTerminal(reported.getState())
+            && !reported.equals(known);
   }
 
-  private void refused(String reason, Instant now) {
+  private void handleRefusal(String reason, Instant now) {
     var dropped = statuses.refused(now);
     if (dropped != null) {
       sessions.warn(
@@ -161,10 +161,10 @@ final class ReportHandler {
   }
 
   /// @param write gets the description when it is the node's turn to write
-  void described(String nodeId, NodeDescription told, Consumer<NodeDescription> write) {
+  void takeDescription(String nodeId, NodeDescription reported, Consumer<NodeDescription> write) {
     var intake = new ReportSanitizer();
-    var description = new NodeReportSanitizer(intake).description(told);
-    remark(nodeId, intake);
+    var description = new NodeReportSanitizer(intake).description(reported);
+    warnOfRemarks(nodeId, intake);
     var node = state.node(nodeId);
     var isKnown = node != null && node.getDescription().equals(description);
     details.add(
@@ -174,24 +174,24 @@ final class ReportHandler {
         ignored -> write.accept(description));
   }
 
-  private void remark(String nodeId, ReportSanitizer intake) {
+  private void warnOfRemarks(String nodeId, ReportSanitizer intake) {
     var remarks = intake.remarks();
     if (!remarks.isEmpty()) {
       sessions.warn(nodeId, "not all that it says was taken over: " + remarks);
     }
   }
 
-  void measured(String nodeId, NodeStats stats) throws StatusException {
+  void takeStats(String nodeId, NodeStats stats) throws StatusException {
     requireFew(stats.getTasksCount() + stats.getServicesCount(), "measurements");
     var intake = new ReportSanitizer();
     var taken =
         new UsageSanitizer(intake)
             .stats(stats, id -> isOf(id, nodeId), id -> state.service(id) != null);
-    remark(nodeId, intake);
+    warnOfRemarks(nodeId, intake);
     sessions.add(new DispatchEffect.Measured(nodeId, taken));
   }
 
-  void wanted(List<String> serviceIds) throws StatusException {
+  void takeWaitingServices(List<String> serviceIds) throws StatusException {
     requireFew(serviceIds.size(), "services");
     var known = serviceIds.stream().filter(id -> state.service(id) != null).distinct().toList();
     sessions.add(new DispatchEffect.Wanted(known));
@@ -223,13 +223,13 @@ final class ReportHandler {
   }
 
   /// Handles the outcome of a proposal, unless the proposal had no statuses.
-  void proposed(long number, ProposalOutcome outcome, Instant now) {
+  void handleOutcome(long number, ProposalOutcome outcome, Instant now) {
     if (number == proposal) {
       switch (outcome) {
         case ProposalOutcome.Committed ignored -> acknowledge(statuses.committed());
         case ProposalOutcome.Unavailable ignored -> statuses.failed(now);
-        case ProposalOutcome.Conflicting(var reason) -> refused(reason, now);
-        case ProposalOutcome.TooLarge(var reason) -> refused(reason, now);
+        case ProposalOutcome.Conflicting(var reason) -> handleRefusal(reason, now);
+        case ProposalOutcome.TooLarge(var reason) -> handleRefusal(reason, now);
       }
     }
   }

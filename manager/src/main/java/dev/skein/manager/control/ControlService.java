@@ -2,24 +2,12 @@ package dev.skein.manager.control;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.MutationExecutor;
-import dev.skein.manager.capacity.admission.RearrangeAdmission;
 import dev.skein.manager.capacity.stats.ClusterStats;
-import dev.skein.manager.capacity.stats.StatsView;
-import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.problem.ProblemTracker;
-import dev.skein.manager.query.EventFilter;
 import dev.skein.manager.query.EventLog;
-import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.query.ObjectView;
 import dev.skein.manager.query.PagedListing;
-import dev.skein.manager.route.acme.RenewCertificate;
-import dev.skein.manager.route.admission.CreateRouteAuthority;
-import dev.skein.manager.route.query.RouteListing;
-import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.rpc.ServerStream;
 import dev.skein.manager.rpc.UnaryResponse;
-import dev.skein.manager.service.query.Convergence;
-import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.stack.StackRequests;
 import dev.skein.manager.stack.StackViews;
 import dev.skein.proto.v1.ControlGrpc;
@@ -83,24 +71,19 @@ import dev.skein.proto.v1.UpdateServiceResponse;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
 import dev.skein.state.ratis.PeerStatus;
-import io.grpc.Context;
 import io.grpc.MethodDescriptor;
-import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.stub.StreamObserver;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.CancellationException;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
-import java.util.function.Function;
 import java.util.function.Supplier;
 
-/// The control API. Only the leader can serve it; on other managers the store's error names the
-/// leader. Except for [#NON_BLOCKING], each call and each stream blocks its own virtual thread.
+/// The control API. It hands each call to the class of its feature. Only the leader can
+/// serve the API; on other managers the store's error names the leader. Except for [#NON_BLOCKING],
+/// each call and each stream blocks its own virtual thread.
 public final class ControlService extends ControlGrpc.ControlImplBase {
   /// The methods that return at once, and so may run on a network thread.
   public static final Set<MethodDescriptor<?, ?>> NON_BLOCKING =
@@ -114,26 +97,17 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
           ControlGrpc.getUpdateObjectMethod(),
           ControlGrpc.getRemoveObjectMethod());
 
-  private static final int EVENTS_PER_BATCH = 256;
-
-  /// Transfers leadership.
-  @FunctionalInterface
-  public interface LeaderTransfer {
-    /// Makes a manager the leader; completes when it leads.
-    CompletableFuture<Void> to(String nodeId);
-  }
-
   private final ClusterStore store;
-  private final MutationExecutor mutations;
   private final Supplier<List<PeerStatus>> peers;
-  private final LeaderTransfer succession;
   private final EventLog events;
   private final BiConsumer<LogsRequest, StreamObserver<LogsResponse>> logs;
-  private final ClusterStats stats;
-  private final ProblemTracker problems;
-  private final IdSource ids;
   private final InstantSource clock;
-  private final Executor streams;
+  private final StreamRunner streams;
+  private final ServiceRequests services;
+  private final NodeRequests nodes;
+  private final ObjectRequests objects;
+  private final CapacityRequests capacity;
+  private final RouteRequests routes;
   private final StackRequests stacks;
 
   /// @param peers the Raft group's members as this manager sees them
@@ -154,16 +128,16 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
       InstantSource clock,
       Executor streams) {
     this.store = store;
-    this.mutations = mutations;
     this.peers = peers;
-    this.succession = succession;
     this.events = events;
     this.logs = logs;
-    this.stats = stats;
-    this.problems = problems;
-    this.ids = ids;
     this.clock = clock;
-    this.streams = streams;
+    this.streams = new StreamRunner(streams);
+    this.services = new ServiceRequests(store, mutations, problems, ids, clock);
+    this.nodes = new NodeRequests(store, mutations, succession, clock);
+    this.objects = new ObjectRequests(store, mutations, ids, clock);
+    this.capacity = new CapacityRequests(store, mutations, stats, ids, clock);
+    this.routes = new RouteRequests(store, mutations, stats, problems, clock);
     this.stacks = new StackRequests(store, mutations, ids, clock);
   }
 
@@ -181,75 +155,23 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   @Override
   public void explainService(
       ExplainServiceRequest request, StreamObserver<ExplainServiceResponse> observer) {
-    UnaryResponse.to(
-        observer,
-        () -> {
-          var scope = sight();
-          var service = ObjectLookup.service(scope, request.getRef());
-          var shown = scope.shown(problems.fresh(scope.state()));
-          return ServiceExplanation.shown(scope, service, shown, clock.instant());
-        });
+    UnaryResponse.to(observer, () -> services.explain(sight(), request));
   }
 
   @Override
   public void getConvergence(
       ConvergenceRequest request, StreamObserver<ServiceConvergence> observer) {
-    UnaryResponse.to(
-        observer,
-        () -> {
-          var scope = sight();
-          var service = ObjectLookup.service(scope, request.getRef());
-          return scope.redacted(
-              service, Convergence.of(scope.state(), service, request, clock.instant()));
-        });
+    UnaryResponse.to(observer, () -> services.convergence(sight(), request));
   }
 
   @Override
   public void list(ListRequest request, StreamObserver<ListResponse> observer) {
-    stream(observer, stream -> PagedListing.send(sight(), request, peers, stream::send));
+    streams.run(observer, stream -> PagedListing.send(sight(), request, peers, stream::send));
   }
 
   @Override
   public void events(EventsRequest request, StreamObserver<Event> observer) {
-    stream(observer, stream -> sendEvents(request, stream));
-  }
-
-  private void sendEvents(EventsRequest request, ServerStream<Event> stream)
-      throws StatusException, InterruptedException {
-    var filter = new EventFilter(request);
-    var scope = sight();
-    // Without a start, the stream begins after the latest committed entry.
-    var cursor = cursor(request, scope.state().index());
-    var told = 0L;
-    while (!stream.isCancelled()) {
-      if (events.isClosed()) {
-        throw stopping();
-      }
-      var passed = cursor.passed();
-      if (request.getProgress() && passed > told) {
-        told = passed;
-        stream.send(Event.newBuilder().setIndex(passed).build());
-      }
-      // Kept events are sent even after the end time. Then an empty batch ends the stream.
-      var left = TimeUnit.NANOSECONDS.convert(clock.instant().until(filter.until()));
-      var batch = cursor.next(EVENTS_PER_BATCH, Math.clamp(left, 0, EventLog.LOOK_NANOS));
-      if (batch.isEmpty() && left <= 0) {
-        return;
-      }
-      for (var event : batch) {
-        var shown = scope.shown(event);
-        if (shown != null && filter.includes(shown)) {
-          stream.send(shown);
-        }
-      }
-    }
-  }
-
-  private EventLog.Cursor cursor(EventsRequest request, long now) throws Rejection {
-    if (request.getAfterIndex() > 0) {
-      return events.after(request.getAfterIndex());
-    }
-    return request.hasSince() ? events.fromOldest() : events.from(now);
+    streams.run(observer, stream -> new EventStream(events, clock, request).send(sight(), stream));
   }
 
   @Override
@@ -264,51 +186,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void stats(StatsRequest request, StreamObserver<StatsResponse> observer) {
-    UnaryResponse.to(
-        observer,
-        () -> {
-          var scope = sight();
-          var view = new StatsView(scope, stats.fresh());
-          return switch (request.getKind()) {
-            case OBJECT_KIND_NODE -> view.of(ObjectLookup.node(scope.state(), request.getRef()));
-            case OBJECT_KIND_SERVICE -> view.of(ObjectLookup.service(scope, request.getRef()));
-            case OBJECT_KIND_UNSPECIFIED -> view.ofCluster();
-            default ->
-                throw Rejection.invalid(
-                    "there are no stats of kind %d: ask for a service, a node or nothing",
-                    request.getKindValue());
-          };
-        });
-  }
-
-  @FunctionalInterface
-  private interface StreamWork<T> {
-    void send(ServerStream<T> stream) throws StatusException, InterruptedException;
-  }
-
-  private <T> void stream(StreamObserver<T> observer, StreamWork<T> work) {
-    var stream = new ServerStream<>(observer);
-    streams.execute(
-        Context.current()
-            .wrap(
-                () -> {
-                  try {
-                    work.send(stream);
-                    observer.onCompleted();
-
-                  } catch (StatusException failure) {
-                    observer.onError(failure);
-                  } catch (CancellationException gone) {
-                    // The client has disconnected.
-                  } catch (InterruptedException stopping) {
-                    Thread.currentThread().interrupt();
-                    observer.onError(stopping());
-                  }
-                }));
-  }
-
-  private static StatusException stopping() {
-    return Status.UNAVAILABLE.withDescription("this manager is stopping").asException();
+    UnaryResponse.to(observer, () -> capacity.usage(sight(), request));
   }
 
   // ---- Changing
@@ -316,164 +194,75 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   @Override
   public void createService(
       CreateServiceRequest request, StreamObserver<CreateServiceResponse> observer) {
-    change(
-        observer,
-        new Mutation.CreateService(request, ids.next(), clock.instant()),
-        done ->
-            CreateServiceResponse.newBuilder()
-                .setId(done.admitted().id())
-                .addAllWarnings(done.admitted().warnings())
-                .setIndex(done.index())
-                .build());
+    UnaryResponse.when(observer, services.create(request));
   }
 
   @Override
   public void updateService(
       UpdateServiceRequest request, StreamObserver<UpdateServiceResponse> observer) {
-    change(
-        observer,
-        new Mutation.UpdateService(request, clock.instant()),
-        done ->
-            UpdateServiceResponse.newBuilder()
-                .setVersion(done.version())
-                .addAllWarnings(done.admitted().warnings())
-                .build());
+    UnaryResponse.when(observer, services.update(request));
   }
 
   @Override
   public void previewServiceUpdate(
       UpdateServiceRequest request, StreamObserver<UpdateServiceResponse> observer) {
-    var update = new Mutation.UpdateService(request, clock.instant());
-    UnaryResponse.to(
-        observer, () -> UpdateServiceResponse.newBuilder().addAllWarnings(preview(update)).build());
+    UnaryResponse.to(observer, () -> services.preview(request));
   }
 
   @Override
   public void removeService(
       RemoveServiceRequest request, StreamObserver<RemoveServiceResponse> observer) {
-    change(
-        observer,
-        new Mutation.RemoveService(request),
-        done ->
-            RemoveServiceResponse.newBuilder()
-                .setIndex(done.index())
-                .addAllWarnings(done.admitted().warnings())
-                .build());
+    UnaryResponse.when(observer, services.remove(request));
   }
 
   @Override
   public void updateNode(UpdateNodeRequest request, StreamObserver<UpdateNodeResponse> observer) {
-    change(
-        observer,
-        new Mutation.UpdateNode(request, clock.instant()),
-        done ->
-            UpdateNodeResponse.newBuilder()
-                .setVersion(done.version())
-                .addAllWarnings(done.admitted().warnings())
-                .build());
+    UnaryResponse.when(observer, nodes.update(request));
   }
 
   @Override
   public void previewNodeUpdate(
       UpdateNodeRequest request, StreamObserver<UpdateNodeResponse> observer) {
-    var update = new Mutation.UpdateNode(request, clock.instant());
-    UnaryResponse.to(
-        observer, () -> UpdateNodeResponse.newBuilder().addAllWarnings(preview(update)).build());
+    UnaryResponse.to(observer, () -> nodes.preview(request));
   }
 
   @Override
   public void removeNode(RemoveNodeRequest request, StreamObserver<RemoveNodeResponse> observer) {
-    change(
-        observer,
-        new Mutation.RemoveNode(request),
-        done ->
-            RemoveNodeResponse.newBuilder()
-                .setIndex(done.index())
-                .addAllWarnings(done.admitted().warnings())
-                .build());
+    UnaryResponse.when(observer, nodes.remove(request));
   }
 
   @Override
   public void leadNode(LeadNodeRequest request, StreamObserver<LeadNodeResponse> observer) {
-    UnaryResponse.to(
-        observer,
-        () -> {
-          var state = UnaryResponse.await(store.read());
-          var node = ObjectLookup.node(state, request.getRef());
-          if (!node.hasManagerStatus()) {
-            throw Rejection.precondition(
-                "node %s is not a manager: promote it first", request.getRef());
-          }
-          UnaryResponse.await(succession.to(node.getId()));
-          return LeadNodeResponse.getDefaultInstance();
-        });
+    UnaryResponse.to(observer, () -> nodes.lead(request));
   }
 
   @Override
   public void updateCluster(
       UpdateClusterRequest request, StreamObserver<UpdateClusterResponse> observer) {
-    UnaryResponse.to(
-        observer,
-        () -> {
-          var done = mutations.commit(new Mutation.UpdateCluster(request, clock.instant()));
-          return UpdateClusterResponse.newBuilder()
-              .setCluster(ObjectView.cluster(ObjectLookup.cluster(store.state())))
-              .setIndex(done.index())
-              .build();
-        });
+    UnaryResponse.to(observer, () -> objects.updateCluster(request));
   }
 
   @Override
   public void createObject(
       CreateObjectRequest request, StreamObserver<CreateObjectResponse> observer) {
-    change(
-        observer,
-        new Mutation.CreateObject(request, ids.next()),
-        done ->
-            CreateObjectResponse.newBuilder()
-                .addAllWarnings(done.admitted().warnings())
-                .setId(done.admitted().id())
-                .setIndex(done.index())
-                .build());
+    UnaryResponse.when(observer, objects.create(request));
   }
 
   @Override
   public void updateObject(
       UpdateObjectRequest request, StreamObserver<UpdateObjectResponse> observer) {
-    change(
-        observer,
-        new Mutation.UpdateObject(request, ids.next(), clock.instant()),
-        done ->
-            UpdateObjectResponse.newBuilder()
-                .setVersion(done.version())
-                .addAllWarnings(done.admitted().warnings())
-                .build());
+    UnaryResponse.when(observer, objects.update(request));
   }
 
   @Override
   public void removeObject(
       RemoveObjectRequest request, StreamObserver<RemoveObjectResponse> observer) {
-    change(
-        observer,
-        new Mutation.RemoveObject(request),
-        done -> RemoveObjectResponse.newBuilder().setIndex(done.index()).build());
+    UnaryResponse.when(observer, objects.remove(request));
   }
 
   @Override
   public void rearrange(RearrangeRequest request, StreamObserver<RearrangeResponse> observer) {
-    UnaryResponse.to(
-        observer,
-        () -> {
-          var id = ids.next();
-          var now = clock.instant();
-          if (!request.getDryRun()) {
-            var done = mutations.commit(new RearrangeAdmission.Rearrange(request, id, now));
-            return RearrangeAdmission.answer(store.state(), id).toBuilder()
-                .setIndex(done.index())
-                .build();
-          }
-          return RearrangeAdmission.proposal(UnaryResponse.await(store.read()), request);
-        });
+    UnaryResponse.to(observer, () -> capacity.rearrange(request));
   }
 
   // ---- Stacks
@@ -541,50 +330,16 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
 
   @Override
   public void listRoutes(ListRoutesRequest request, StreamObserver<RouteList> observer) {
-    stream(
-        observer,
-        stream -> {
-          var scope = sight();
-          var shown = scope.shown(problems.fresh(scope.state()));
-          for (var page : new RouteListing(scope, stats.fresh(), shown, clock.instant()).pages()) {
-            stream.send(page);
-          }
-        });
+    streams.run(observer, stream -> routes.list(sight(), stream));
   }
 
   @Override
   public void renewRoute(RenewRouteRequest request, StreamObserver<RenewRouteResponse> observer) {
-    var renewal = new RenewCertificate(request.getHost(), clock.instant());
-    change(observer, renewal, _ -> RenewRouteResponse.getDefaultInstance());
+    UnaryResponse.when(observer, routes.renew(request));
   }
 
   @Override
   public void getRouteRoot(RouteRootRequest request, StreamObserver<RouteRoot> observer) {
-    UnaryResponse.to(
-        observer,
-        () -> {
-          var scope = sight();
-          if (!ObjectLookup.cluster(scope.state()).hasRouteAuthority()) {
-            if (!scope.seesValues()) {
-              throw Rejection.notFound(
-                  "the cluster has no authority for routes yet: the first route that needs it"
-                      + " creates it");
-            }
-            var _ = mutations.commit(new CreateRouteAuthority(clock.instant()));
-          }
-          var authority = ObjectLookup.cluster(store.state()).getRouteAuthority();
-          return RouteRoot.newBuilder().setCertificate(authority.getCertificate()).build();
-        });
-  }
-
-  /// Returns the warnings that a mutation would cause.
-  private List<String> preview(Mutation mutation) throws StatusException, InterruptedException {
-    return mutations.dryRun(UnaryResponse.await(store.read()), mutation).warnings();
-  }
-
-  /// Commits a mutation, then answers. Doesn't block.
-  private <T> void change(
-      StreamObserver<T> observer, Mutation mutation, Function<MutationExecutor.Done, T> answer) {
-    UnaryResponse.when(observer, mutations.submit(mutation).thenApply(answer));
+    UnaryResponse.to(observer, () -> routes.root(sight()));
   }
 }

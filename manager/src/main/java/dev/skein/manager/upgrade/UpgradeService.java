@@ -6,7 +6,7 @@ import static dev.skein.proto.v1.UpgradeStepState.UPGRADE_STEP_STATE_DONE;
 import com.google.protobuf.Empty;
 import dev.skein.common.time.Times;
 import dev.skein.manager.admission.MutationExecutor;
-import dev.skein.manager.control.ControlService;
+import dev.skein.manager.control.LeaderTransfer;
 import dev.skein.manager.leader.LeaderRoutine;
 import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.leader.ManagerConfig;
@@ -73,7 +73,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
   private final ClusterStore store;
   private final MutationExecutor mutations;
   private final Supplier<List<PeerStatus>> peers;
-  private final ControlService.LeaderTransfer succession;
+  private final LeaderTransfer succession;
   private final NodeSender sessions;
   private final UpgradePackage upload;
   private final Map<String, UpgradeReport> reports = new ConcurrentHashMap<>();
@@ -85,7 +85,7 @@ public final class UpgradeService extends UpgradesGrpc.UpgradesImplBase implemen
       ClusterStore store,
       MutationExecutor mutations,
       Supplier<List<PeerStatus>> peers,
-      ControlService.LeaderTransfer succession,
+      LeaderTransfer succession,
       NodeSender sessions) {
     this.config = config;
     this.store = store;

@@ -1,0 +1,74 @@
+package dev.skein.manager.control;
+
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.admission.MutationExecutor;
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.problem.ProblemTracker;
+import dev.skein.manager.query.ObjectLookup;
+import dev.skein.manager.rpc.UnaryResponse;
+import dev.skein.manager.service.query.Convergence;
+import dev.skein.manager.service.query.ServiceExplanation;
+import dev.skein.proto.v1.ConvergenceRequest;
+import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.CreateServiceResponse;
+import dev.skein.proto.v1.ExplainServiceRequest;
+import dev.skein.proto.v1.ExplainServiceResponse;
+import dev.skein.proto.v1.RemoveServiceRequest;
+import dev.skein.proto.v1.RemoveServiceResponse;
+import dev.skein.proto.v1.ServiceConvergence;
+import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.UpdateServiceResponse;
+import dev.skein.state.ClusterStore;
+import dev.skein.state.IdSource;
+import io.grpc.StatusException;
+import java.time.InstantSource;
+import java.util.concurrent.CompletableFuture;
+
+/// Carries out the control API's requests about one service.
+///
+/// A method that returns a future does not block. Thread-safe.
+record ServiceRequests(ClusterStore store, MutationExecutor mutations, ProblemTracker problems, IdSource ids, InstantSource clock) {
+  CompletableFuture<CreateServiceResponse> create(CreateServiceRequest request) {
+    return mutations.submit(new Mutation.CreateService(request, ids.next(), clock.instant())).thenApply(done ->
+            CreateServiceResponse.newBuilder()
+                .setId(done.admitted().id())
+                .addAllWarnings(done.admitted().warnings())
+                .setIndex(done.index())
+                .build());
+  }
+
+  CompletableFuture<UpdateServiceResponse> update(UpdateServiceRequest request) {
+    return mutations.submit(new Mutation.UpdateService(request, clock.instant())).thenApply(done ->
+            UpdateServiceResponse.newBuilder()
+                .setVersion(done.version())
+                .addAllWarnings(done.admitted().warnings())
+                .build());
+  }
+
+  /// Returns the warnings that an update would cause.
+  UpdateServiceResponse preview(UpdateServiceRequest request) throws StatusException, InterruptedException {
+    var update = new Mutation.UpdateService(request, clock.instant());
+    var admitted = mutations.dryRun(UnaryResponse.await(store.read()), update);
+    return UpdateServiceResponse.newBuilder().addAllWarnings(admitted.warnings()).build();
+  }
+
+  CompletableFuture<RemoveServiceResponse> remove(RemoveServiceRequest request) {
+    return mutations.submit(new Mutation.RemoveService(request)).thenApply(done ->
+            RemoveServiceResponse.newBuilder()
+                .setIndex(done.index())
+                .addAllWarnings(done.admitted().warnings())
+                .build());
+  }
+
+  ExplainServiceResponse explain(ReadScope scope, ExplainServiceRequest request) throws StatusException {
+          var service = ObjectLookup.service(scope, request.getRef());
+          var shown = scope.shown(problems.fresh(scope.state()));
+          return ServiceExplanation.shown(scope, service, shown, clock.instant());
+  }
+
+  ServiceConvergence convergence(ReadScope scope, ConvergenceRequest request) throws StatusException {
+          var service = ObjectLookup.service(scope, request.getRef());
+          return scope.redacted(
+              service, Convergence.of(scope.state(), service, request, clock.instant()));
+  }
+}

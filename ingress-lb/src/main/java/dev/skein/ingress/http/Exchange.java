@@ -28,7 +28,8 @@ import org.jspecify.annotations.Nullable;
 /// One request and its answer, or after an upgrade the bytes both ways.
 ///
 /// The client is read only while none of its input waits, and a replica only while the client takes
-/// bytes.
+/// bytes. [ReplicaDialer] finds the replica, [ExchangeTimeouts] has the time limits, and
+/// [ExchangeAccounting] counts and logs.
 final class Exchange {
   private enum State {
     CONNECTING,
@@ -122,18 +123,10 @@ final class Exchange {
       }
       case RequestDecision.Answer<BackendService> answer -> {
         visit = answer.visit();
-        int code = answer.status().code();
-        if (visit != null && code >= 400) {
-          visit.target().refused.increment();
-        } else if (code >= 400) {
-          loop.quota.refused("route");
-        }
-        if (visit != null && visit.getsMaintenancePage()) {
-          failure = new GatewayCause.At(GatewayCause.MAINTENANCE, null);
-        } else if (auth != null && code >= 502 && code <= 504) {
-          failure = new GatewayCause.At(GatewayCause.AUTH_FAILED, null);
-        } else if (answer.status().equals(HttpResponseStatus.SERVICE_UNAVAILABLE)) {
-          failure = new GatewayCause.At(GatewayCause.TOO_MANY_PASSWORDS, null);
+        ExchangeAccounting.countRefusal(loop, answer);
+        var cause = ExchangeAccounting.causeOf(answer, auth != null);
+        if (cause != null) {
+          failure = cause;
         }
         answerItself(answer.status(), answer.response());
       }
@@ -141,13 +134,7 @@ final class Exchange {
   }
 
   void sendTo(BackendService target) {
-    if (isTunnel()) {
-      target.connections.increment();
-      target.open.incrementAndGet();
-    } else {
-      target.requests.increment();
-      target.active.increment();
-    }
+    ExchangeAccounting.countStart(target, isTunnel());
     if (!(client instanceof AuthCall)) {
       connection.allowPause(target.settings.pauseNanos());
     }
@@ -176,6 +163,16 @@ final class Exchange {
   /// Whether the client's input is past this request.
   boolean isRequestRead() {
     return requestRead;
+  }
+
+  /// Whether a replica has the request's head, and has not begun to answer.
+  boolean awaitsAnswer() {
+    return state == State.WAITING;
+  }
+
+  /// Whether the client has sent bytes after the request's head.
+  boolean hasSentBytes() {
+    return bytesIn > 0;
   }
 
   void connected(Upstream to) {
@@ -265,7 +262,7 @@ final class Exchange {
       if (status >= 502 && status <= 504) {
         failure = used.blame(GatewayCause.REPLICA);
       }
-      count(used.target);
+      ExchangeAccounting.countAnswer(loop, used.target, status, failure);
       used.target.latency.addNanos(loop.now() - arrivedNanos);
       if (switches && visit != null) {
         visit.setHeaders(response, false);
@@ -372,28 +369,9 @@ final class Exchange {
     if (link == null || dispatch == null || dispatch.target.port != 0) {
       return;
     }
-    boolean behind =
-        !client.isWritable() || (client instanceof Http1Client && connection.socket.hasBacklog());
-    if (state != State.WAITING && behind) {
-      // An answer that waits for the client is not silent. That wait has a limit of its own.
-      movedNanos = nowNanos;
-    }
-    long silent = nowNanos - movedNanos;
-    if (bytesIn > 0 && link instanceof Http1Upstream to && to.socket.watchBacklog(nowNanos)) {
-      silent = Math.min(silent, to.socket.unreadNanos(nowNanos));
-      movedNanos = nowNanos - silent;
-    }
-    if (state == State.WAITING && (requestRead || !link.isWritable())) {
-      if (silent > dispatch.settings().responseNanos()) {
-        fail(HttpResponseStatus.GATEWAY_TIMEOUT, GatewayCause.TIMEOUT);
-      }
-    } else if (state == State.WAITING && !ErrorPages.isGrpc(request)) {
-      if (silent > loop.patienceNanos()) {
-        fail(HttpResponseStatus.REQUEST_TIMEOUT);
-      }
-    } else if (silent > dispatch.settings().idleNanos()) {
-      client.abort(false);
-    }
+    long silent = ExchangeTimeouts.silentNanos(this, connection, link, movedNanos, nowNanos);
+    movedNanos = nowNanos - silent;
+    ExchangeTimeouts.enforce(this, loop, link, dispatch.settings(), silent);
   }
 
   /// Fails because of the present replica.
@@ -407,7 +385,7 @@ final class Exchange {
   }
 
   /// Answers with an error; breaks the exchange off if another answer has begun.
-  private void fail(HttpResponseStatus error) {
+  void fail(HttpResponseStatus error) {
     if ((state == State.CONNECTING || state == State.WAITING) && !isTunnel()) {
       answerItself(error, connection.error(error, request));
     } else if (state != State.ENDED) {
@@ -432,7 +410,7 @@ final class Exchange {
     var target = dispatch != null ? dispatch.target : visit != null ? visit.target() : null;
     // A maintenance page is no error, and counts only as a refusal.
     if (target != null && (visit == null || !visit.getsMaintenancePage())) {
-      count(target);
+      ExchangeAccounting.countAnswer(loop, target, status, failure);
     }
     end(false);
     client.begin(
@@ -440,13 +418,6 @@ final class Exchange {
         bytesOut == 0 || request.method().equals(HttpMethod.HEAD));
     client.send(new DefaultLastHttpContent(page.content()));
     client.answered();
-  }
-
-  private void count(BackendService target) {
-    target.answered(status);
-    if (failure != null) {
-      target.failures.add(failure, status, loop.now());
-    }
   }
 
   /// Cancels the request, unless it has ended.
@@ -468,35 +439,13 @@ final class Exchange {
     }
     connection.used();
     if (visit != null && visit.route().getAccessLog()) {
-      log(visit);
+      ExchangeAccounting.log(loop, visit, dispatch, status, bytesOut, failure);
     }
     if (dispatch == null) {
       return;
     }
     dispatch.end(keepLink);
-    var target = dispatch.target;
-    if (isTunnel()) {
-      target.open.decrementAndGet();
-    } else {
-      target.active.decrement();
-    }
-    // A port counts at its clients' sockets.
-    if (target.port == 0) {
-      target.bytesFromClients.add(bytesIn);
-      target.bytesToClients.add(bytesOut);
-    }
-  }
-
-  private void log(RoutedRequest<BackendService> ended) {
-    var task = dispatch == null ? null : dispatch.taskId();
-    if (failure != null && failure.replica() != null) {
-      task = failure.replica().taskId;
-    }
-    var cause = failure == null ? null : failure.cause().word;
-    var detail = failure == null ? null : failure.detail();
-    var now = loop.table.clock.instant();
-    loop.table.listener.accessLog(
-        ended.logLine(now, status, bytesOut, task, cause, detail, loop.now()));
+    ExchangeAccounting.countEnd(dispatch.target, isTunnel(), bytesIn, bytesOut);
   }
 
   private static int size(Object part) {

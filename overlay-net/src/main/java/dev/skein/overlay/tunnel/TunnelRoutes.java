@@ -35,16 +35,15 @@ final class TunnelRoutes {
   private static final String OURS = " protocol 83";
 
   private static final Pattern RULE = Pattern.compile("(?m)^(\\d+):(.*) proto 83\\b");
+
+  /// Finds the selectors that make a [TunnelTraffic.Rule]'s key.
   private static final Pattern SELECTOR =
       Pattern.compile(" (to|fwmark|ipproto|[sd]port) (?:ipproto-)?(\\S+)");
+
   private static final Pattern UNREACHABLE = Pattern.compile("(?m)^unreachable (\\S+)");
   private static final Pattern ROUTE =
       Pattern.compile("(?m)^(\\S+) dev .* src (\\S+) .*mtu lock (\\d+)");
   private static final Pattern PROBES = Pattern.compile("(?m)^default dev (\\S+) .*src (\\S+)");
-
-  /// @param key those of its selectors that [#SELECTOR] finds, in the order in which `ip` lists
-  ///   them
-  record Rule(int priority, String key, String rest) {}
 
   private final Namespace host;
   private final Map<String, Long> unwantedSince = new HashMap<>();
@@ -83,7 +82,7 @@ final class TunnelRoutes {
     for (var ipv4 : families) {
       var rules = new LinkedHashMap<String, String>();
       for (var rule : traffic.rules(ipv4)) {
-        rules.put("pref " + rule.priority + " " + rule.key, rule.rest);
+        rules.put("pref " + rule.priority() + " " + rule.key(), rule.rest());
       }
       var family = ipv4 ? "-4" : "-6";
       change("rule", family, rules, listRules(family), nowNanos);

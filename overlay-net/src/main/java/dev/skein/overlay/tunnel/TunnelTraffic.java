@@ -7,7 +7,6 @@ import dev.skein.host.net.Firewall;
 import dev.skein.host.net.NftRule;
 import dev.skein.model.network.Ports;
 import dev.skein.overlay.HostTaskNetwork;
-import dev.skein.overlay.tunnel.TunnelRoutes.Rule;
 import dev.skein.overlay.wiring.StaticNftTable.Chain;
 import dev.skein.overlay.wiring.Uplinks;
 import dev.skein.proto.v1.PortConfig;
@@ -64,6 +63,12 @@ record TunnelTraffic(
 
   /// The headers of VXLAN, IP and TCP.
   private static final int MESH_BYTES = 90;
+
+  /// A routing rule.
+  ///
+  /// @param key its selectors `to`, `fwmark`, `ipproto`, `sport` and `dport`, in the order in which
+  ///   `ip` lists them
+  record Rule(int priority, String key, String rest) {}
 
   /// The rules of one address family. They follow the mesh's, which have the priority 90.
   List<Rule> rules(boolean ipv4) {

@@ -15,6 +15,11 @@ public final class NetworkErrors {
 
   private final Map<String, String> byPart = new ConcurrentSkipListMap<>();
 
+  /// The name with which the parts of a task's namespace begin.
+  static String part(NetworkSandbox sandbox) {
+    return "task " + sandbox.id();
+  }
+
   /// Runs a step and notes its outcome; false if it failed.
   public boolean attempt(String part, IoRunnable step) {
     try {

@@ -1,32 +1,22 @@
 package dev.skein.overlay.wiring;
 
+import static dev.skein.overlay.wiring.NetworkErrors.part;
+
 import com.google.protobuf.ByteString;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.NeighbourTableLimits;
-import dev.skein.host.net.NftChains;
-import dev.skein.host.process.IoRunnable;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.NodeInterface;
 import dev.skein.proto.v1.SandboxRecord;
-import dev.skein.proto.v1.SandboxRecord.Link;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Queue;
-import java.util.TreeMap;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /// All that a node has in the kernel for its tasks' networks. It exists from the first task with a
@@ -38,34 +28,20 @@ public final class NodeNetworkFabric {
 
   private static final String TABLE_FILE = "table";
 
-  /// Tasks that are removed at the same time; the kernel pauses for each.
-  private static final int TASKS_AT_ONCE = 8;
-
   private static final int FINISH_ATTEMPTS = 5;
 
-  /// Guards the links and the files. Rules take far longer, so they have locks of their own, which
-  /// come after this one. Fair, so that many starts don't hold up an update.
-  private final ReentrantLock wiring = new ReentrantLock(true);
-
+  private final WiringLock wiring = new WiringLock();
   private final Underlay node;
   private final Supplier<NetworkTable> table;
   private final WireGuard wireGuard;
   private final SwitchNamespace bridges;
   private final Uplinks uplinks;
   private final LanParents parents;
-
-  /// The links to LANs that are made, but in no record yet.
-  private final Queue<Link> claimed = new ConcurrentLinkedQueue<>();
-
-  private final StaticNftTable rules;
-  private final NftChains ports;
-  private final Map<String, NetworkSandbox> sandboxes = new ConcurrentSkipListMap<>();
-  private final Queue<NetworkSandbox> released = new ConcurrentLinkedQueue<>();
+  private final NodeLans lans;
+  private final HostFilter filter;
+  private final SandboxTable sandboxes = new SandboxTable();
   private final NetworkErrors problems = new NetworkErrors();
   private NetworkTable stored = NetworkTable.EMPTY;
-
-  /// The state of the host's packet filter before the last repair that succeeded.
-  private List<Object> repairedFilter = List.of();
 
   /// @param wireGuardProgram implements WireGuard in user space; empty for the kernel's
   /// @param table the latest; called on any thread
@@ -76,8 +52,8 @@ public final class NodeNetworkFabric {
     bridges = new SwitchNamespace(node, wireGuard);
     uplinks = new Uplinks(node);
     parents = new LanParents(node);
-    rules = new StaticNftTable(node.host(), "skein_" + node.tag());
-    ports = new NftChains(node.host(), "skein_" + node.tag() + "_ports");
+    lans = new NodeLans(node, parents, sandboxes, wiring);
+    filter = new HostFilter(node, table, sandboxes, problems);
   }
 
   /// Reads what an earlier daemon left, and returns its last table. Changes nothing.
@@ -88,7 +64,7 @@ public final class NodeNetworkFabric {
         var sandbox =
             new NetworkSandbox(
                 node, name.substring(0, name.length() - NetworkSandbox.SUFFIX.length()));
-        sandboxes.put(sandbox.id(), sandbox);
+        sandboxes.add(sandbox);
         problems.attempt(part(sandbox) + ", record", sandbox::load);
         LanLinks.of(sandbox.record()).forEach(parents::inherit);
       } else if (name.equals(TABLE_FILE)) {
@@ -102,12 +78,12 @@ public final class NodeNetworkFabric {
 
   /// The tasks' namespaces by task id. Thread-safe.
   public Map<String, NetworkSandbox> sandboxes() {
-    return new TreeMap<>(sandboxes);
+    return sandboxes.copy();
   }
 
   /// A task's namespace. Thread-safe.
   public Optional<NetworkSandbox> sandbox(String taskId) {
-    return Optional.ofNullable(sandboxes.get(taskId));
+    return sandboxes.find(taskId);
   }
 
   /// The error of each part that is not as it should be. Thread-safe.
@@ -127,15 +103,12 @@ public final class NodeNetworkFabric {
 
   /// Makes a WireGuard key, which is used once the table has it.
   public void renewKey() {
-    problems.attempt("WireGuard key", () -> locked(wireGuard::renew));
+    problems.attempt("WireGuard key", () -> wiring.run(wireGuard::renew));
   }
 
   /// Leaves a task's namespace for the next change to remove; false if it has none. Thread-safe.
   public boolean release(String taskId) {
-    synchronized (released) {
-      var sandbox = sandboxes.remove(taskId);
-      return sandbox != null && released.add(sandbox);
-    }
+    return sandboxes.release(taskId);
   }
 
   /// Makes a task's namespace, or changes its networks. Adds the uplink if it needs one.
@@ -144,12 +117,12 @@ public final class NodeNetworkFabric {
     var known = sandbox(taskId);
     var sandbox = known.orElseGet(() -> new NetworkSandbox(node, taskId));
     if (known.isEmpty()) {
-      locked(() -> create(sandbox));
+      wiring.run(() -> create(sandbox));
     }
-    var joining = lansOnlyOf(wanted, sandbox.record());
+    var joining = NodeLans.onlyOf(wanted, sandbox.record());
     try {
-      claim(sandbox, joining);
-      locked(
+      lans.claim(sandbox, joining);
+      wiring.run(
           () -> {
             // Whoever follows the table must find no record of cards without their tap devices.
             synchronized (sandbox) {
@@ -161,44 +134,19 @@ public final class NodeNetworkFabric {
             }
           });
     } finally {
-      joining.forEach(claimed::remove);
+      lans.endClaim(joining);
     }
     // The rules come before the links that they guard.
-    applyHostRules(false);
+    filter.apply(false);
     if (known.isEmpty() && !GuestLinks.routed(sandbox.record().getGuest()).isEmpty()) {
       plugRelay(sandbox);
     }
-    locked(() -> plug(sandbox, known.isPresent()));
+    wiring.run(() -> plug(sandbox, known.isPresent()));
     sandbox.serve(tableOf(sandbox), false);
     for (var link : joining) {
       new LanClaim(sandbox, link).announce();
     }
     return sandbox;
-  }
-
-  private static List<Link> lansOnlyOf(SandboxRecord one, SandboxRecord other) {
-    return LanLinks.of(one).stream().filter(link -> !other.getLinksList().contains(link)).toList();
-  }
-
-  /// Makes new links to LANs, and waits until the task may use them. A failure leaves none.
-  private void claim(NetworkSandbox sandbox, List<Link> links) throws IOException {
-    claimed.addAll(links);
-    for (var link : links) {
-      try {
-        parents.requireCarrier(link);
-        locked(() -> sandbox.lans().make(link, parents));
-        new LanClaim(sandbox, link).await(node, parents, sandboxes.values());
-      } catch (IOException e) {
-        locked(() -> sandbox.lans().unplug(links));
-        throw new IOException(link.getNetwork().getSpec().getName() + ": " + e.getMessage(), e);
-      }
-    }
-  }
-
-  private void followLans(boolean check) throws IOException {
-    var used = new ArrayList<>(claimed);
-    records().forEach(record -> used.addAll(LanLinks.of(record)));
-    parents.follow(used, check);
   }
 
   private Supplier<NetworkTable> tableOf(NetworkSandbox sandbox) {
@@ -207,55 +155,47 @@ public final class NodeNetworkFabric {
 
   private void create(NetworkSandbox sandbox) throws IOException {
     // A container that starts again has the id of its earlier namespace.
-    removeReleased();
+    sandboxes.removeReleased(bridges, problems);
     if (!Files.exists(node.directory())) {
       Files.createDirectories(node.directory());
       Files.setPosixFilePermissions(node.directory(), PosixFilePermissions.fromString("rwx------"));
       problems.attempt("neighbour table", () -> NeighbourTableLimits.enlarge(node.host()));
       problems.attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
     }
-    sandboxes.put(sandbox.id(), sandbox);
+    sandboxes.add(sandbox);
     sandbox.create();
   }
 
   private void save(NetworkSandbox sandbox, SandboxRecord wanted) throws IOException {
     // An ended task may still hold the address that this one gets.
-    removeReleased();
-    requireAttached(sandbox);
-    for (var address : wanted.getLinkLocalAddressesList()) {
-      if (sandboxes.values().stream()
-          .anyMatch(
-              other ->
-                  !other.equals(sandbox)
-                      && other.record().getLinkLocalAddressesList().contains(address))) {
-        throw new IllegalArgumentException("another container has the address " + address);
-      }
-    }
+    sandboxes.removeReleased(bridges, problems);
+    sandboxes.requireAttached(sandbox);
+    sandboxes.requireFreeAddresses(sandbox, wanted);
     var record = wanted.toBuilder();
     if (wanted.getUplink() == 0 && (Uplinks.leadsOut(wanted) || wanted.getPortsCount() > 0)) {
       record.setUplink(
           uplinks.freeNumber(
-              sandbox.id(), records().stream().map(SandboxRecord::getUplink).toList()));
+              sandbox.id(), sandboxes.records().stream().map(SandboxRecord::getUplink).toList()));
     }
     if (wanted.hasGuest()) {
       record.setGuest(GuestLinks.complete(node, parents, wanted));
     }
-    sandbox.lans().unplug(lansOnlyOf(sandbox.record(), wanted));
+    sandbox.lans().unplug(NodeLans.onlyOf(sandbox.record(), wanted));
     sandbox.save(record.build());
     store(table.get());
   }
 
   /// Gives a task's namespace another id, and a record without links. Thread-safe.
   void rename(NetworkSandbox task, String id, SandboxRecord record) throws IOException {
-    locked(
+    wiring.run(
         () -> {
-          requireAttached(task);
+          sandboxes.requireAttached(task);
           task.lans().unplug(LanLinks.of(task.record()));
           var renamed = new NetworkSandbox(node, id);
           renamed.save(record);
           task.namespace().alias(renamed.namespace().file());
-          sandboxes.put(id, renamed);
-          sandboxes.remove(task.id());
+      sandboxes.add(renamed);
+      sandboxes.forget(task);
           task.stopServing();
           task.deleteFiles();
           problems.forget(part(task) + ",");
@@ -265,7 +205,7 @@ public final class NodeNetworkFabric {
 
   /// Makes a guest's latest relay, if it has one. Thread-safe for different tasks.
   void plugRelay(NetworkSandbox sandbox) throws IOException {
-    applyHostRules(false);
+    filter.apply(false);
     sandbox.guard(false);
     var relays = MigrationTunnel.of(sandbox.record().getGuest());
     if (!relays.isEmpty()) {
@@ -275,9 +215,9 @@ public final class NodeNetworkFabric {
 
   /// Removes a guest's relay to its previous node.
   void unplugPrevious(NetworkSandbox sandbox) throws IOException {
-    locked(
+    wiring.run(
         () -> {
-          requireAttached(sandbox);
+          sandboxes.requireAttached(sandbox);
           var links =
               sandbox.namespace().links().stream()
                   .filter(name -> name.startsWith(MigrationTunnel.PREVIOUS));
@@ -289,7 +229,7 @@ public final class NodeNetworkFabric {
   }
 
   private void plug(NetworkSandbox sandbox, boolean hadLinks) throws IOException {
-    requireAttached(sandbox);
+    sandboxes.requireAttached(sandbox);
     var now = table.get();
     if (hadLinks) {
       bridges.prune(sandboxes.values(), now);
@@ -299,32 +239,8 @@ public final class NodeNetworkFabric {
       uplinks.plug(sandbox);
     }
     if (!LanLinks.of(sandbox.record()).isEmpty()) {
-      problems.attempt("LAN networks", () -> followLans(false));
+      problems.attempt("LAN networks", () -> lans.follow(false));
       sandbox.lans().plug(sandbox.record(), parents, false);
-    }
-  }
-
-  private void requireAttached(NetworkSandbox sandbox) throws IOException {
-    if (!sandbox.equals(sandboxes.get(sandbox.id()))) {
-      throw new IOException("the task has ended");
-    }
-  }
-
-  /// One transaction serves all tasks that have waited for it.
-  ///
-  /// @param check whether to compare the rules with the kernel's
-  private void applyHostRules(boolean check) throws IOException {
-    synchronized (rules) {
-      if (isUnused()) {
-        return;
-      }
-      var records = records();
-      ports.apply(PortNftRules.of(node, records));
-      var chains = HostNftRules.of(node, table.get(), records);
-      if (check) {
-        ports.repair();
-      }
-      rules.apply(chains, check);
     }
   }
 
@@ -349,8 +265,7 @@ public final class NodeNetworkFabric {
   ///
   /// @param check whether to compare the links with the kernel's
   private List<NetworkSandbox> rewire(boolean check) {
-    wiring.lock();
-    try {
+    return wiring.call(() -> {
       if (check) {
         problems.attempt("switch", bridges::check);
         uplinks.forget();
@@ -361,9 +276,7 @@ public final class NodeNetworkFabric {
         problems.attempt("uplinks", () -> repairUplinks(all));
       }
       return all;
-    } finally {
-      wiring.unlock();
-    }
+    });
   }
 
   private void followLinks(boolean check) {
@@ -372,19 +285,19 @@ public final class NodeNetworkFabric {
     }
     var now = table.get();
     problems.attempt(TABLE_FILE, () -> store(now));
-    removeReleased();
-    if (isUnused()) {
+    sandboxes.removeReleased(bridges, problems);
+    if (sandboxes.isUnused()) {
       problems.attempt("removal", this::remove);
       return;
     }
-    problems.attempt("host rules", () -> applyHostRules(false));
+    problems.attempt("host rules", () -> filter.apply(false));
     problems.attempt("switch", () -> bridges.prune(sandboxes.values(), now));
     for (var sandbox : sandboxes.values()) {
       problems.attempt(part(sandbox) + ", links", () -> connect(sandbox, now));
       problems.attempt(
           part(sandbox) + ", LAN", () -> sandbox.lans().plug(sandbox.record(), parents, check));
     }
-    problems.attempt("LAN networks", () -> followLans(check));
+    problems.attempt("LAN networks", () -> lans.follow(check));
   }
 
   /// The last [#follow]. No repair comes after it, so it repeats a removal that failed.
@@ -396,7 +309,7 @@ public final class NodeNetworkFabric {
   }
 
   private boolean isRemoving() {
-    return !released.isEmpty() || (isUnused() && Files.exists(node.directory()));
+    return sandboxes.hasReleased() || (sandboxes.isUnused() && Files.exists(node.directory()));
   }
 
   private void serve(List<NetworkSandbox> tasks, boolean check) {
@@ -404,34 +317,12 @@ public final class NodeNetworkFabric {
         task -> problems.attempt(part(task) + ", rules", () -> task.serve(tableOf(task), check)));
   }
 
-  private static void inParallel(List<NetworkSandbox> tasks, Consumer<NetworkSandbox> change) {
-    try (var threads = Executors.newFixedThreadPool(TASKS_AT_ONCE, Thread.ofVirtual().factory())) {
-      tasks.forEach(task -> threads.execute(() -> change.accept(task)));
-    }
-  }
-
-  private boolean isUnused() {
-    synchronized (released) {
-      return sandboxes.isEmpty() && released.isEmpty();
-    }
-  }
-
   /// Like [#follow], but compares with the kernel, and so restores what others have changed.
   public void repair() {
     var all = rewire(true);
     serve(all, true);
     if (!all.isEmpty()) {
-      repairFilter(all.stream().anyMatch(sandbox -> sandbox.uplinkAddress().isPresent()));
-    }
-  }
-
-  private void repairFilter(boolean forwards) {
-    var now = List.of(Firewall.version(node.host()), forwards);
-    if (!now.equals(repairedFilter)) {
-      var done = problems.attempt("host rules", () -> applyHostRules(true));
-      done &= problems.attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
-      done &= !forwards || problems.attempt("forwarding", () -> IpForwarding.repair(node.host()));
-      repairedFilter = done ? now : List.of();
+      filter.repair(all.stream().anyMatch(sandbox -> sandbox.uplinkAddress().isPresent()));
     }
   }
 
@@ -444,32 +335,10 @@ public final class NodeNetworkFabric {
     }
   }
 
-  private List<SandboxRecord> records() {
-    return sandboxes.values().stream().map(NetworkSandbox::record).toList();
-  }
-
   private void store(NetworkTable now) throws IOException {
     if (!now.equals(stored)) {
       NetworkSandbox.store(node.directory().resolve(TABLE_FILE), now.whole());
       stored = now;
-    }
-  }
-
-  private void removeReleased() {
-    var gone = ConcurrentHashMap.<NetworkSandbox>newKeySet();
-    inParallel(
-        List.copyOf(released),
-        sandbox -> {
-          // A container that was started again has taken over what could not be removed.
-          if (sandboxes.containsKey(sandbox.id())
-              || problems.attempt(part(sandbox) + ", removal", sandbox::delete)) {
-            gone.add(sandbox);
-          }
-        });
-    for (var sandbox : gone) {
-      released.remove(sandbox);
-      bridges.unplugged(sandbox);
-      problems.forget(part(sandbox) + ",");
     }
   }
 
@@ -480,10 +349,7 @@ public final class NodeNetworkFabric {
     }
     bridges.prune(List.of(), NetworkTable.EMPTY);
     parents.follow(List.of(), false);
-    synchronized (rules) {
-      ports.delete();
-      rules.delete();
-    }
+    filter.deleteRules();
     if (!uplinks.anyPresent()) {
       Firewall.close(node.host(), Uplinks.PREFIX);
       IpForwarding.release(node.host());
@@ -506,24 +372,9 @@ public final class NodeNetworkFabric {
   /// Stops the name servers. All else works on without the daemon.
   public void stopServing() {
     sandboxes.values().forEach(sandbox -> problems.attempt(part(sandbox), sandbox::stopServing));
-    synchronized (rules) {
-      problems.attempt("host rules", ports::close);
-    }
-    problems.attempt("switch", () -> locked(bridges::forget));
-    problems.attempt("uplinks", () -> locked(uplinks::close));
+    filter.close();
+    problems.attempt("switch", () -> wiring.run(bridges::forget));
+    problems.attempt("uplinks", () -> wiring.run(uplinks::close));
     problems.attempt("LAN networks", parents::close);
-  }
-
-  private static String part(NetworkSandbox sandbox) {
-    return "task " + sandbox.id();
-  }
-
-  private void locked(IoRunnable step) throws IOException {
-    wiring.lock();
-    try {
-      step.run();
-    } finally {
-      wiring.unlock();
-    }
   }
 }

@@ -3,6 +3,7 @@ package dev.skein.worker.vm;
 import dev.skein.host.file.OpenFile;
 import dev.skein.host.file.PathHandle;
 import dev.skein.worker.vm.guest.ThawGuard;
+import dev.skein.worker.volume.ProgressWatch;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -33,12 +34,12 @@ final class DiskSnapshot implements AutoCloseable {
   private final List<Part> parts;
   private final String name;
   private final InstantSource clock;
-  private final QemuImg.Watch watch;
+  private final ProgressWatch watch;
   private final List<Disk> disks = new ArrayList<>();
   private Instant instant = Instant.EPOCH;
 
   /// @param name that of the layers' internal snapshots
-  DiskSnapshot(List<Part> parts, String name, InstantSource clock, QemuImg.Watch watch) {
+  DiskSnapshot(List<Part> parts, String name, InstantSource clock, ProgressWatch watch) {
     this.parts = parts;
     this.name = name;
     this.clock = clock;

@@ -12,6 +12,7 @@ import dev.skein.host.process.Programs;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.StallDetector;
 import dev.skein.model.vm.Vms;
+import dev.skein.worker.volume.ProgressWatch;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,16 +25,11 @@ import org.jspecify.annotations.Nullable;
 /// `qemu-img.sh` hides all other files from the program. Calls block, and an interrupt ends them.
 ///
 /// @param watch hears of a copy's progress several times a second
-record QemuImg(Watch watch) {
+record QemuImg(ProgressWatch watch) {
   private static final Duration LOOK = Duration.ofMillis(200);
   private static final Duration IDLE_LIMIT = Duration.ofMinutes(2);
   private static final Duration PROCESSOR_LIMIT = Duration.ofDays(1);
   private static final int FIRST_DESCRIPTOR = 10;
-
-  /// Hears how many bytes have been copied, and ends the work by throwing.
-  interface Watch {
-    void tick(long bytes) throws IOException;
-  }
 
   /// One instant of a disk. A running guest may go on writing to a layer with a snapshot.
   ///

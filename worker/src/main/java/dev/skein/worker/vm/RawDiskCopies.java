@@ -2,6 +2,7 @@ package dev.skein.worker.vm;
 
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.process.Polling;
+import dev.skein.worker.volume.ProgressWatch;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -63,7 +64,7 @@ final class RawDiskCopies implements AutoCloseable {
   }
 
   /// Waits for the copies, and puts them at their targets.
-  void finish(QemuImg.Watch watch) throws IOException {
+  void finish(ProgressWatch watch) throws IOException {
     var jobs = new BlockJobs(vm, name -> name.startsWith(prefix));
     var done = 0L;
     var idle = Duration.ZERO;

@@ -6,6 +6,7 @@ import dev.skein.host.file.FileTree;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.worker.runtime.RuntimeRejection;
+import dev.skein.worker.volume.ProgressWatch;
 import dev.skein.worker.volume.job.GuestCheckpoints;
 import dev.skein.worker.volume.store.BaseImageRecord;
 import dev.skein.worker.volume.store.VolumeStore;
@@ -134,7 +135,7 @@ public final class VmCheckpoints implements GuestCheckpoints {
         List<VmDiskFiles.Place> places,
         @Nullable RunningVm vm,
         Path directory,
-        QemuImg.Watch watch)
+        ProgressWatch watch)
         throws IOException, InterruptedException {
       guest = vm;
       var parts = new ArrayList<DiskSnapshot.Part>();
@@ -181,7 +182,7 @@ public final class VmCheckpoints implements GuestCheckpoints {
     }
   }
 
-  private static QemuImg.Watch watch(Consumer<VolumeProgress> progress) {
+  private static ProgressWatch watch(Consumer<VolumeProgress> progress) {
     var copying = VolumeProgress.newBuilder().setActivity("copying disks");
     return bytes -> progress.accept(copying.setBytesDone(bytes).build());
   }

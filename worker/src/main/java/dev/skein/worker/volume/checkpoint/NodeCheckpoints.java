@@ -9,12 +9,12 @@ import dev.skein.proto.v1.RecoverQuestion;
 import dev.skein.proto.v1.VolumeCheckpoint;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeProgress;
+import dev.skein.worker.volume.Frozen;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.CheckpointEngine;
 import dev.skein.worker.volume.job.GuestCheckpoints;
 import dev.skein.worker.volume.job.VolumeSizes;
 import dev.skein.worker.volume.standby.LocalRound;
-import dev.skein.worker.volume.standby.RoundSender;
 import dev.skein.worker.volume.store.CheckpointStore;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
@@ -94,11 +94,11 @@ public record NodeCheckpoints(
     return checkpoint.getBytes();
   }
 
-  private Duration freeze(VolumeJob job, RoundSender.Frozen work)
+  private Duration freeze(VolumeJob job, Frozen work)
       throws IOException, InterruptedException {
     var limit = BackupSettings.pauseLimit(job.getBackup());
     try {
-      return freezers.apply(job).whileFrozen(limit, watch -> work.run(watch::tick));
+      return freezers.apply(job).whileFrozen(limit, work);
     } catch (VolumeFreezer.PauseTimeoutException e) {
       throw new IOException(
           "it would freeze the tasks for more than %s: raise --pause-limit of \"skein volume checkpoint\", or keep the volumes on XFS or Btrfs"

@@ -8,6 +8,7 @@ import dev.skein.host.file.FileTree;
 import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Programs;
 import dev.skein.host.process.Signal;
+import dev.skein.worker.volume.Watch;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -30,11 +31,6 @@ public final class LocalVolumeCopy {
     public Impossible(String message) {
       super(message);
     }
-  }
-
-  /// A callback that ends a pass by throwing.
-  public interface Watch {
-    void tick() throws IOException;
   }
 
   private final Path notes;

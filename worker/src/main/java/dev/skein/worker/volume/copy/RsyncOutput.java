@@ -64,7 +64,7 @@ final class RsyncOutput {
   /// Returns whether rsync has done its work.
   ///
   /// @param live whether tasks may change files under it
-  /// @throws Hopeless if it never will
+  /// @throws PermanentFailure if it never will
   boolean succeeded(int exitCode, boolean live) throws PermanentFailure {
     if (!lasting.isEmpty()) {
       throw new PermanentFailure(lasting);

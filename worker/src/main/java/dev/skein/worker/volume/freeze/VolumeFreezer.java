@@ -7,6 +7,8 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.vm.VmRuntime;
+import dev.skein.worker.volume.Frozen;
+import dev.skein.worker.volume.Watch;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -44,16 +46,6 @@ public record VolumeFreezer(
           "the tasks were %s after the limit of %s, before the changed files were read: raise --backup-pause-limit, or use the consistency command"
               .formatted(released, GoDuration.format(limit.toNanos())));
     }
-  }
-
-  /// Work that runs while the containers are frozen.
-  public interface Frozen {
-    void run(Watch watch) throws IOException, InterruptedException;
-  }
-
-  /// Throws if the containers are no longer frozen.
-  public interface Watch {
-    void tick() throws IOException;
   }
 
   /// Throws [TaskChangedException] unless nothing could write to the volumes during all of the

@@ -28,7 +28,8 @@ public interface VolumeCopier {
   ///
   /// @param staging has `NAME/` for each volume; the copier's own files there begin with `.copy`
   /// @return the size of the data
-  /// @throws Hopeless if another try would not help; the caller tries again after other failures
+  /// @throws PermanentFailure if another try would not help; the caller tries again after other
+  ///   failures
   long pull(VolumeOrder order, Path staging, Consumer<VolumeProgress> progress)
       throws IOException, InterruptedException;
 

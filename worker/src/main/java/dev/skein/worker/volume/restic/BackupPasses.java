@@ -6,6 +6,7 @@ import dev.skein.common.text.Quantity;
 import dev.skein.host.file.FileTree;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.VolumeSnapshot;
+import dev.skein.worker.volume.ProgressWatch;
 import dev.skein.worker.volume.copy.LocalVolumeCopy;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.BufferedReader;
@@ -108,7 +109,7 @@ final class BackupPasses {
     obstacle = "";
   }
 
-  void updateCopy(Instant now, boolean isLive, ResticProcess.Watch watch)
+  void updateCopy(Instant now, boolean isLive, ProgressWatch watch)
       throws IOException, InterruptedException {
     try (var view = NoFollowMount.of(directory)) {
       copy.update(view.path(), now, isLive, () -> watch.tick(0));
@@ -137,7 +138,7 @@ final class BackupPasses {
   }
 
   /// Makes the backup: from the copy if there is one, and else from the volume.
-  void finish(Restic restic, ResticProcess.Watch watch, String run, Instant time)
+  void finish(Restic restic, ProgressWatch watch, String run, Instant time)
       throws IOException, InterruptedException {
     var tags = "--tag=" + String.join(",", ResticSnapshots.tags(wanted, run));
     ResticProcess.Result<String> result;
@@ -177,7 +178,7 @@ final class BackupPasses {
   }
 
   /// Makes a snapshot of the volume that is the parent of the next one.
-  void draft(Restic restic, ResticProcess.Watch watch, InstantSource clock)
+  void draft(Restic restic, ProgressWatch watch, InstantSource clock)
       throws IOException, InterruptedException {
     var busy = busy();
     var tooMany = busy.size() > BUSY_MAX;
@@ -206,7 +207,7 @@ final class BackupPasses {
 
   private ResticProcess.Result<String> pass(
       Restic restic,
-      ResticProcess.Watch watch,
+      ProgressWatch watch,
       Path from,
       String base,
       Instant time,

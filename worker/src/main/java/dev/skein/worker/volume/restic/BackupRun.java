@@ -5,6 +5,8 @@ import dev.skein.model.volume.BackupSettings;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.proto.v1.VolumeSnapshot;
+import dev.skein.worker.volume.Frozen;
+import dev.skein.worker.volume.ProgressWatch;
 import dev.skein.worker.volume.copy.LocalVolumeCopy;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import java.io.IOException;
@@ -104,7 +106,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
     }
   }
 
-  private void freeze(List<BackupPasses> passes, VolumeFreezer users, VolumeFreezer.Frozen work)
+  private void freeze(List<BackupPasses> passes, VolumeFreezer users, Frozen work)
       throws IOException, InterruptedException {
     // The first sync shortens the second, which lets the next backup see all later writes.
     passes.getFirst().sync();
@@ -121,7 +123,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
     }
   }
 
-  static void updateCopies(List<BackupPasses> passes, Instant now, ResticProcess.Watch watch)
+  static void updateCopies(List<BackupPasses> passes, Instant now, ProgressWatch watch)
       throws IOException, InterruptedException {
     for (var volume : passes) {
       volume.updateCopy(now, false, watch);
@@ -135,7 +137,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
   }
 
   /// Makes the backup from volumes whose tasks are stopped.
-  VolumeReport.Builder stopped(List<BackupPasses> passes, ResticProcess.Watch watch)
+  VolumeReport.Builder stopped(List<BackupPasses> passes, ProgressWatch watch)
       throws IOException, InterruptedException {
     return finish(passes, Duration.ZERO, run -> read(passes, run, watch, clock.instant()));
   }
@@ -171,7 +173,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
     return VolumeReport.newBuilder().addAllSnapshots(made).setBytes(bytes);
   }
 
-  private void read(List<BackupPasses> passes, String run, ResticProcess.Watch watch, Instant time)
+  private void read(List<BackupPasses> passes, String run, ProgressWatch watch, Instant time)
       throws IOException, InterruptedException {
     var tags = job.getOrigin().isEmpty() ? run : run + "," + ResticSnapshots.SCHEDULED;
     for (var volume : passes) {

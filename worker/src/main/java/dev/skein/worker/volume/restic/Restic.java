@@ -10,6 +10,7 @@ import dev.skein.model.volume.RepositoryLocation;
 import dev.skein.proto.v1.RepositoryAccess;
 import dev.skein.proto.v1.RepositorySpec;
 import dev.skein.proto.v1.VolumeProgress;
+import dev.skein.worker.volume.ProgressWatch;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
@@ -223,7 +224,7 @@ final class Restic implements AutoCloseable {
       Path directory,
       List<String> arguments,
       Function<BufferedReader, T> reader,
-      ResticProcess.Watch watch)
+      ProgressWatch watch)
       throws IOException, InterruptedException {
     return start(directory, arguments).await(reader, PATIENCE, watch);
   }
@@ -233,7 +234,7 @@ final class Restic implements AutoCloseable {
       Path directory,
       List<String> arguments,
       Function<BufferedReader, T> reader,
-      ResticProcess.Watch watch)
+      ProgressWatch watch)
       throws IOException, InterruptedException {
     // The view has no name of its own.
     environment.put("PWD", directory.toString());

@@ -14,6 +14,7 @@ import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.vm.VmRuntime;
+import dev.skein.worker.volume.ProgressWatch;
 import dev.skein.worker.volume.copy.LocalVolumeCopy;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.BackupEngine;
@@ -75,7 +76,7 @@ public final class ResticBackups implements BackupEngine {
     var earlier = found != null && found.jobId.equals(job.getId()) ? found : null;
     var limit = BackupSettings.pauseLimit(job.getBackup());
     var end = clock.instant().plus(limit);
-    ResticProcess.Watch stopLimit =
+    ProgressWatch stopLimit =
         _ -> {
           if (clock.instant().isAfter(end)) {
             throw new VolumeFreezer.PauseTimeoutException("started again", limit);
@@ -113,7 +114,7 @@ public final class ResticBackups implements BackupEngine {
   }
 
   /// Gives the copies the last changes, without a call to the repository.
-  private Drafts copyStopped(Drafts made, ResticProcess.Watch limit)
+  private Drafts copyStopped(Drafts made, ProgressWatch limit)
       throws IOException, InterruptedException {
     try {
       if (BackupRun.haveCopies(made.passes)) {
@@ -186,7 +187,7 @@ public final class ResticBackups implements BackupEngine {
         throw new IOException(tooLarge);
       }
       // The total includes the holes of sparse files, so only the attempt tells whether they fit.
-      ResticProcess.Watch room =
+      ProgressWatch room =
           _ -> {
             if (total > free && disk.getUsableSpace() < free / 5) {
               throw new IOException(tooLarge);
@@ -261,13 +262,13 @@ public final class ResticBackups implements BackupEngine {
       long size,
       Path target,
       List<String> flags,
-      ResticProcess.Watch room)
+      ProgressWatch room)
       throws IOException, InterruptedException {
     var arguments = new ArrayList<>(List.of("restore", "--verify", "--target=" + target));
     arguments.addAll(flags);
     arguments.addAll(List.of("--", id));
     var activity = "restoring and verifying " + target.getFileName();
-    ResticProcess.Watch watch =
+    ProgressWatch watch =
         written -> {
           room.tick(written);
           restic.say(activity, Math.min(written, size), size);

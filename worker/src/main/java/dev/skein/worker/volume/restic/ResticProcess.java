@@ -9,6 +9,7 @@ import dev.skein.host.process.DaemonPriority;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.Signals;
 import dev.skein.host.process.StallDetector;
+import dev.skein.worker.volume.ProgressWatch;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -78,12 +79,6 @@ final class ResticProcess {
     }
   }
 
-  /// A callback that runs every second, and ends the run by throwing.
-  interface Watch {
-    /// Gets the number of bytes that restic has written so far.
-    void tick(long written) throws IOException;
-  }
-
   /// @param unread why a backup lacks files, or empty
   /// @param onlyVanished whether all those files were deleted while it ran
   record Result<T>(T output, String unread, boolean onlyVanished) {}
@@ -113,7 +108,8 @@ final class ResticProcess {
   ///
   /// @param patience how long restic may read nothing, since it waits for some servers for ever;
   ///   the time in which it waits for a processor does not count
-  <T> Result<T> await(Function<BufferedReader, T> reader, Duration patience, Watch watch)
+  /// @param watch runs every second
+  <T> Result<T> await(Function<BufferedReader, T> reader, Duration patience, ProgressWatch watch)
       throws IOException, InterruptedException {
     var output = onThread(() -> reader.apply(process.inputReader(UTF_8)));
     var errors = onThread(this::readErrors);

@@ -8,6 +8,7 @@ import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferStream;
+import dev.skein.worker.volume.Frozen;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.StandbyLeases;
 import dev.skein.worker.volume.job.VolumeCopier;
@@ -177,13 +178,13 @@ final class RoundServer {
     return true;
   }
 
-  private Duration freeze(VolumeJob job, RoundSender.Frozen work)
+  private Duration freeze(VolumeJob job, Frozen work)
       throws IOException, InterruptedException {
     // A restore that has begun during the live pass may have placed only a part of its files.
     staging.check(job);
     var limit = freezeLimit(job);
     try {
-      return freezers.apply(job).whileFrozen(limit, watch -> work.run(watch::tick));
+      return freezers.apply(job).whileFrozen(limit, work);
     } catch (VolumeFreezer.PauseTimeoutException e) {
       throw new IOException(
           "%s, because it would freeze the tasks for more than %s: raise --standby-freeze-limit, or keep the volumes on XFS or Btrfs"

@@ -6,7 +6,7 @@ import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.OpenFile;
 import dev.skein.host.file.PathHandle;
 import dev.skein.proto.v1.RoundEntry;
-import dev.skein.worker.volume.standby.RoundSender.Watch;
+import dev.skein.worker.volume.Watch;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;

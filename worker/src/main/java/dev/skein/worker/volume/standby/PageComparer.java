@@ -8,7 +8,7 @@ import dev.skein.proto.v1.RoundEntry;
 import dev.skein.proto.v1.RoundFile;
 import dev.skein.proto.v1.RoundRange;
 import dev.skein.proto.v1.RoundRecord;
-import dev.skein.worker.volume.standby.RoundSender.Watch;
+import dev.skein.worker.volume.Watch;
 import java.io.IOException;
 import java.lang.foreign.Arena;
 import java.nio.file.Files;

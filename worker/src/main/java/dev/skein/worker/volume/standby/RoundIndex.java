@@ -12,6 +12,7 @@ import dev.skein.host.process.ProcFs;
 import dev.skein.proto.v1.RoundEntry;
 import dev.skein.proto.v1.RoundIndexNote;
 import dev.skein.proto.v1.RoundRecord;
+import dev.skein.worker.volume.Watch;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -126,7 +127,7 @@ final class RoundIndex implements Closeable {
   }
 
   /// Lets [#find] know the listing's files. A round in which nothing has changed spares this.
-  void load(RoundSender.Watch watch) throws IOException {
+  void load(Watch watch) throws IOException {
     try (var entries = new Listing(listing())) {
       for (RoundEntry entry; (entry = entries.next()) != null; watch.tick()) {
         if (Listing.isRegular(entry)) {

@@ -5,7 +5,7 @@ import dev.skein.host.file.DiskSpace;
 import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.OpenFile;
 import dev.skein.host.file.PathHandle;
-import dev.skein.worker.volume.standby.RoundSender.Watch;
+import dev.skein.worker.volume.Watch;
 import java.io.IOException;
 import java.nio.file.FileStore;
 import java.nio.file.Files;

@@ -10,6 +10,8 @@ import dev.skein.proto.v1.RoundRecord;
 import dev.skein.proto.v1.RoundRequest;
 import dev.skein.proto.v1.RoundResult;
 import dev.skein.proto.v1.StandbyRound;
+import dev.skein.worker.volume.Frozen;
+import dev.skein.worker.volume.Watch;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
@@ -64,16 +66,6 @@ public final class RoundSender {
     ///
     /// @return for how long the tasks were frozen
     Duration during(Frozen work) throws IOException, InterruptedException;
-  }
-
-  /// Work that runs while the tasks are frozen.
-  public interface Frozen {
-    void run(Watch watch) throws IOException, InterruptedException;
-  }
-
-  /// Throws when the freeze has ended, or its limit has passed.
-  public interface Watch {
-    void tick() throws IOException;
   }
 
   private final Path volumes;

@@ -8,7 +8,7 @@ import dev.skein.host.file.FileTree;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.libc.SystemCallException;
 import dev.skein.proto.v1.RoundEntry;
-import dev.skein.worker.volume.standby.RoundSender.Watch;
+import dev.skein.worker.volume.Watch;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
 import java.nio.file.Files;

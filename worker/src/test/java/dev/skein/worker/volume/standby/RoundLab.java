@@ -8,6 +8,7 @@ import dev.skein.host.process.IoRunnable;
 import dev.skein.host.process.Polling;
 import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.StandbyRound;
+import dev.skein.worker.volume.Watch;
 import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -39,7 +40,7 @@ final class RoundLab {
 
   IoRunnable beforeFreeze = () -> {};
   IoRunnable afterThaw = () -> {};
-  RoundSender.Watch watch = () -> {};
+  Watch watch = () -> {};
   InstantSource clock = InstantSource.system();
   Duration settling = SETTLING;
   long readBudget;

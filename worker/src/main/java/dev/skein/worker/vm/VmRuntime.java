@@ -1,40 +1,27 @@
 package dev.skein.worker.vm;
 
-import com.google.protobuf.ByteString;
 import dev.skein.host.cgroup.Freezer;
 import dev.skein.host.cgroup.TaskUsage;
-import dev.skein.host.file.FileTree;
-import dev.skein.host.file.KeyedLock;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.model.service.RuntimeKind;
-import dev.skein.model.vm.Discs;
-import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ExecRun;
-import dev.skein.proto.v1.Guest;
-import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.VmExportRequest;
-import dev.skein.proto.v1.VmIdentity;
 import dev.skein.proto.v1.VmSupport;
 import dev.skein.worker.runtime.CommandResult;
 import dev.skein.worker.runtime.ExecProcess;
 import dev.skein.worker.runtime.RunningTask;
 import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.RuntimeRejection;
-import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskRuntime;
-import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.runtime.container.VmImages;
 import dev.skein.worker.runtime.log.LogOptions;
 import dev.skein.worker.runtime.log.LogReader;
 import dev.skein.worker.runtime.log.TaskLog;
 import dev.skein.worker.runtime.process.ProcessRuntime;
-import dev.skein.worker.runtime.process.ProcessRuntimeConfig;
-import dev.skein.worker.vm.guest.CloudInitDisk;
-import dev.skein.worker.volume.store.DiscardedDisks;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -49,38 +36,21 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /// Runs tasks as virtual machines. Each is a QEMU that a process runtime of its own supervises, so
 /// it outlives the daemon like any process. That runtime is opened with the first VM.
 public final class VmRuntime implements TaskRuntime {
-  private static final Logger LOG = LoggerFactory.getLogger(VmRuntime.class);
-
-  private final Path directory;
-  private final String daemonId;
+  private final VmTable table;
+  private final VmLifecycle lifecycle;
   private final VmImages images;
   private final VolumeStore store;
   private final DiskVolumes volumes;
   private final VmCheckpoints checkpoints;
   private final InstantSource clock;
   private final Qemu qemu = new Qemu(VmDirectory.SHARED);
-  private final Map<String, RunningVm> vms = new ConcurrentHashMap<>();
-  private final KeyedLock cleaning = new KeyedLock();
-  private volatile @Nullable ProcessRuntime supervisor;
   private volatile boolean emulation;
-
-  /// A VM that migrates to this node.
-  ///
-  /// @param volumes has `NAME/_data` for each of its volumes, in which missing disks are made
-  /// @param bytes the sizes of the disks, by [VmDisk#node]
-  /// @param seed see [RunningVm#seed]
-  @SuppressWarnings("ArrayRecordComponent")
-  public record IncomingVm(
-      Path volumes, Map<String, Long> bytes, byte[] seed, VmIdentity identity) {}
 
   /// Starts nothing; call [#adopt] next.
   ///
@@ -88,15 +58,15 @@ public final class VmRuntime implements TaskRuntime {
   /// @param containers has the node's images and volumes
   public VmRuntime(
       Path directory, String daemonId, ContainerRuntime containers, InstantSource clock) {
-    this.directory = directory;
-    this.daemonId = daemonId;
+    table = new VmTable(directory, daemonId, clock);
     this.clock = clock;
     store = containers.volumes();
     volumes = new DiskVolumes(store);
-    checkpoints = new VmCheckpoints(vms, store, volumes, clock);
+    checkpoints = new VmCheckpoints(table.started(), store, volumes, clock);
     images =
         new VmImages(
-            containers, id -> !Files.notExists(directory(id).path()) || checkpoints.isOpen(id));
+            containers, id -> !Files.notExists(table.directory(id).path()) || checkpoints.isOpen(id));
+    lifecycle = new VmLifecycle(table, images, store, volumes, checkpoints, clock);
   }
 
   public VmCheckpoints checkpoints() {
@@ -108,7 +78,7 @@ public final class VmRuntime implements TaskRuntime {
       throws IOException, InterruptedException, RuntimeRejection {
     var id = request.getSource().getTaskId();
     new VmExporter(store, images, checkpoints, request)
-        .run(runs(id) ? vm(id) : null, directory(id).layers(), out);
+        .run(runs(id) ? vm(id) : null, table.directory(id).layers(), out);
   }
 
   /// Sets whether VMs may run without KVM.
@@ -121,33 +91,22 @@ public final class VmRuntime implements TaskRuntime {
     qemu.onChange(listener);
   }
 
-  private VmDirectory directory(String taskId) {
-    return new VmDirectory(directory.resolve("machines").resolve(taskId));
-  }
-
   /// Whether the task is a VM, which may be only prepared, or not yet adopted.
   public boolean isMachine(String taskId) {
-    return Files.exists(directory(taskId).path());
+    return Files.exists(table.directory(taskId).path());
   }
 
   @Override
   public void killForMemory(ProcessId process) throws IOException {
-    var opened = supervisor;
+    var opened = table.supervisor();
     if (opened != null) {
       opened.killForMemory(process);
     }
   }
 
   /// The runtime of the VMs' processes.
-  public synchronized ProcessRuntime processes() throws IOException {
-    var present = supervisor;
-    if (present == null) {
-      Files.createDirectories(directory.resolve("machines"));
-      var config = ProcessRuntimeConfig.of(directory, daemonId + ".machines", List.of());
-      present = ProcessRuntime.open(config, clock);
-      supervisor = present;
-    }
-    return present;
+  public ProcessRuntime processes() throws IOException {
+    return table.processes();
   }
 
   @Override
@@ -177,246 +136,39 @@ public final class VmRuntime implements TaskRuntime {
   public FetchedVm fetch(String taskId, List<String> names, Consumer<String> progress)
       throws IOException {
     var node = support(true);
-    return new FetchedVm(images.fetch(taskId, names, progress), node);
-  }
-
-  /// A VM whose image is here.
-  public final class FetchedVm implements Fetched {
-    private final VmImages.Image image;
-    private final VmSupport node;
-
-    private FetchedVm(VmImages.Image image, VmSupport node) {
-      this.image = image;
-      this.node = node;
-    }
-
-    @Override
-    public Prepared prepare(TaskSpec spec) throws RuntimeRejection, IOException {
-      var prepared = prepare(spec, mount -> volumes.acquire(spec.id(), mount));
-      return new Prepared() {
-        @Override
-        public Guest complete(Guest asked, AssignedTask task) throws RuntimeRejection, IOException {
-          try (var _ = store.start(spec.id())) {
-            adoptDisk(prepared.root(), task.toByteString());
-            return VmIdentities.complete(asked, prepared.identity(task, asked.getCardsList()));
-          }
-        }
-
-        @Override
-        public RunningTask start(StartResources given) throws RuntimeRejection, IOException {
-          try (var _ = store.start(spec.id())) {
-            var root = prepared.root();
-            adoptDisk(root, given.metadata());
-            var task = AssignedTask.parseFrom(given.metadata());
-            var identity = prepared.identity(task, given.cards());
-            var instance = EphemeralDisks.instance(root.directory());
-            var seed = CloudInitDisk.of(spec, given, identity).image(instance);
-            var vm = launch(spec.id(), prepared, given, Map.of(), seed, identity);
-            store.disksChanged();
-            return vm.view();
-          }
-        }
-      };
-    }
-
-    /// Fills an empty kept disk with the last disk of the task's replica.
-    private void adoptDisk(VmDiskFiles.Place root, ByteString metadata)
-        throws IOException, RuntimeRejection {
-      if (!root.volume().isEmpty() && store.disks().isEmpty(root.volume())) {
-        retirePredecessors(metadata);
-        store.disks().adopt(metadata, root.volume(), image.snapshot());
-      }
-    }
-
-    /// Starts a QEMU that waits for a migration, and is held. It is no task until [#admit].
-    ///
-    /// @param spec with the hardware that the VM has
-    public RunningVm receive(TaskSpec spec, StartResources given, IncomingVm arrival)
-        throws RuntimeRejection, IOException {
-      var id = spec.id();
-      var prepared = prepare(spec, mount -> DiskVolumes.staged(arrival.volumes, id, mount));
-      Files.createFile(directory(id).hold());
-      Files.createFile(directory(id).arriving());
-      try {
-        return launch(id, prepared, given, arrival.bytes, arrival.seed, arrival.identity);
-      } catch (IOException | RuntimeException | RuntimeRejection e) {
-        remove(id);
-        throw e;
-      }
-    }
-
-    private PreparedVm prepare(TaskSpec spec, PreparedVm.Volumes places)
-        throws RuntimeRejection, IOException {
-      var id = spec.id();
-      if (vms.containsKey(id)) {
-        throw new RuntimeRejection("task " + id + " exists on this node already");
-      }
-      processes();
-      // An earlier daemon may have prepared the task.
-      remove(id);
-      try {
-        directory(id).create();
-        return new PreparedVm(spec, directory(id), image, images.hold(id, image), node, places);
-      } catch (IOException | RuntimeException | RuntimeRejection e) {
-        remove(id);
-        throw e;
-      }
-    }
-  }
-
-  private RunningVm launch(
-      String id,
-      PreparedVm prepared,
-      StartResources given,
-      Map<String, Long> sizes,
-      byte[] seed,
-      VmIdentity identity)
-      throws RuntimeRejection, IOException {
-    var files = new VmDiskFiles(sizes);
-    try {
-      volumes.open(id, prepared.volumes());
-      var vm = prepared.launch(processes(), given, files, seed, identity);
-      vms.put(id, vm);
-      watch(vm);
-      vm.awaitMonitor();
-      vm.begin();
-      if (!vm.isHeld()) {
-        files.keepTpmState(prepared.root());
-      }
-      checkpoints.tidyLater(vm);
-      return vm;
-    } catch (IOException | RuntimeException | RuntimeRejection e) {
-      // The log stays, with QEMU's reason.
-      if (processes().has(id)) {
-        processes().stop(id, Signal.KILL, Duration.ZERO).join();
-      }
-      retire(id);
-      throw e;
-    } finally {
-      // The files close last, because the script opens them by the numbers of their descriptors.
-      files.close();
-    }
-  }
-
-  /// A VM that has ended on a full disk still has its layers.
-  private void retirePredecessors(ByteString metadata) throws IOException, RuntimeRejection {
-    for (var vm : vms.values()) {
-      if (DiscardedDisks.isSameReplica(metadata, vm.spec().metadata())) {
-        if (vm.runs()) {
-          throw new RuntimeRejection(
-              "task %s still runs on the disk that is to be kept".formatted(vm.id()));
-        }
-        retire(vm.id());
-      }
-    }
-  }
-
-  private void watch(RunningVm vm) {
-    vm.onEnd(
-        () -> {
-          try {
-            retire(vm.id());
-          } catch (IOException e) {
-            LOG.warn("machine {} is cleaned up when it is removed: {}", vm.id(), e.getMessage());
-          }
-        });
-  }
-
-  /// Frees the resources of a running VM. Its volumes stay held until the VM is removed.
-  private void retire(String id) throws IOException {
-    volumes.close(id);
-    cleaning.exclusively(
-        id,
-        () -> {
-          if (Files.exists(directory(id).path())) {
-            var vm = vms.get(id);
-            if (vm != null) {
-              new EphemeralDisks(store.disks(), images).setAside(vm, directory(id));
-            }
-            directory(id).retire();
-            images.release(id);
-          }
-          return id;
-        });
+    return new FetchedVm(lifecycle, store, volumes, images.fetch(taskId, names, progress), node);
   }
 
   /// A started VM, which may be arriving. Throws [NoSuchFileException] for an unknown task.
   public RunningVm vm(String taskId) throws NoSuchFileException {
-    var vm = vms.get(taskId);
-    if (vm == null) {
-      throw new NoSuchFileException("task " + taskId + " is not on this node");
-    }
-    return vm;
+    return table.vm(taskId);
   }
 
   /// Whether the task's QEMU runs.
   public boolean runs(String taskId) {
-    var vm = vms.get(taskId);
+    var vm = table.started().get(taskId);
     return vm != null && vm.runs();
   }
 
   /// The VMs that were received, and neither admitted nor removed.
   public List<RunningVm> arriving() {
-    return vms.values().stream().filter(vm -> !has(vm.id())).toList();
+    return table.started().values().stream().filter(vm -> !has(vm.id())).toList();
   }
 
   /// Makes a task of a received VM, whose volumes are in their places now. It stays held. Can be
   /// repeated.
   public RunningTask admit(String taskId) throws IOException, RuntimeRejection {
-    var vm = vm(taskId);
-    var options = vm.spec().container();
-    for (var mount : options == null ? List.<MountSpec>of() : Discs.others(options.spec())) {
-      volumes.acquire(taskId, mount);
-    }
-    Files.deleteIfExists(directory(taskId).arriving());
-    return vm.view();
+    return lifecycle.admit(taskId);
   }
 
   @Override
   public Map<String, RunningTask> adopt() throws IOException {
-    var found = new HashMap<String, RunningTask>();
-    if (!Files.exists(directory)) {
-      return found;
-    }
-    for (var process : processes().adopt().values()) {
-      var id = process.id();
-      var vm = RunningVm.adopt(directory(id), process, processes());
-      vms.put(id, vm);
-      if (vm.runs()) {
-        volumes.adopt(vm);
-        if (has(id)) {
-          VmIdentityFile.adopt(vm, store, directory(id));
-        }
-        vm.attendLater();
-        vm.fileSystems(clock).thawLater();
-        checkpoints.adopt(vm);
-      }
-      watch(vm);
-      if (has(id)) {
-        found.put(id, vm.view());
-      }
-    }
-    for (var id : directories()) {
-      try {
-        if (!vms.containsKey(id)) {
-          remove(id);
-        }
-      } catch (IOException e) {
-        LOG.warn("machine {} was never started and can't be removed yet: {}", id, e.getMessage());
-      }
-    }
-    return found;
-  }
-
-  private List<String> directories() throws IOException {
-    try (var entries = Files.list(directory.resolve("machines"))) {
-      return entries.map(entry -> entry.getFileName().toString()).toList();
-    }
+    return lifecycle.adopt();
   }
 
   @Override
   public boolean has(String taskId) {
-    return vms.containsKey(taskId) && !Files.exists(directory(taskId).arriving());
+    return table.has(taskId);
   }
 
   /// Stops a VM. [Signal#KILL] cuts its power, and any other signal presses its power button.
@@ -458,8 +210,8 @@ public final class VmRuntime implements TaskRuntime {
 
   @Override
   public @Nullable Object awaitThaw(String taskId) throws InterruptedException {
-    var present = supervisor;
-    var vm = vms.get(taskId);
+    var present = table.supervisor();
+    var vm = table.started().get(taskId);
     if (present == null || vm == null) {
       return null;
     }
@@ -468,20 +220,7 @@ public final class VmRuntime implements TaskRuntime {
 
   @Override
   public void remove(String taskId) throws IOException {
-    var present = supervisor;
-    if (present == null) {
-      return;
-    }
-    present.remove(taskId);
-    var vm = vms.get(taskId);
-    if (vm != null) {
-      // Its clean-up must not hit a VM of the same id that migrates back.
-      vm.view().exit().join();
-    }
-    retire(taskId);
-    store.release(taskId::equals);
-    FileTree.delete(directory(taskId).path());
-    vms.remove(taskId);
+    lifecycle.remove(taskId);
   }
 
   @Override
@@ -501,15 +240,15 @@ public final class VmRuntime implements TaskRuntime {
 
   @Override
   public @Nullable TaskLog log(String taskId) {
-    var present = supervisor;
+    var present = table.supervisor();
     return present == null ? null : present.log(taskId);
   }
 
   @Override
   public Map<String, List<String>> warnings() throws IOException {
-    var present = supervisor;
+    var present = table.supervisor();
     var warnings = new HashMap<>(present == null ? Map.of() : present.warnings());
-    for (var vm : vms.values()) {
+    for (var vm : table.started().values()) {
       if (vm.waitsForDiskSpace()) {
         var all = new ArrayList<>(warnings.getOrDefault(vm.id(), List.of()));
         all.add("the guest is paused because the node's disk is full. Free space, and it goes on.");
@@ -522,7 +261,7 @@ public final class VmRuntime implements TaskRuntime {
   @Override
   public void purge() throws IOException {
     adopt();
-    for (var id : List.copyOf(vms.keySet())) {
+    for (var id : List.copyOf(table.started().keySet())) {
       remove(id);
     }
   }
@@ -530,8 +269,8 @@ public final class VmRuntime implements TaskRuntime {
   @Override
   public void close() {
     qemu.onChange(() -> {});
-    vms.values().forEach(RunningVm::close);
-    var present = supervisor;
+    table.started().values().forEach(RunningVm::close);
+    var present = table.supervisor();
     if (present != null) {
       present.close();
     }

@@ -130,7 +130,7 @@ public final class VmLab {
         .formatted(name, target, bytes);
   }
 
-  public VmRuntime.FetchedVm fetch(TaskSpec spec) throws IOException {
+  public FetchedVm fetch(TaskSpec spec) throws IOException {
     var images = TaskImages.of(Objects.requireNonNull(spec.container()).spec());
     return runtime.fetch(spec.id(), images, _ -> {});
   }

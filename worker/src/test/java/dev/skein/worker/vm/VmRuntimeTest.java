@@ -325,7 +325,7 @@ class VmRuntimeTest {
     var seed = new byte[2048];
     seed[7] = 7;
     var arrival =
-        new VmRuntime.IncomingVm(
+        new IncomingVm(
             staging, Map.of("disk0", 4 * MIB), seed, VmIdentities.older("arrives", List.of()));
     lab.fetch(spec).receive(spec, StartResources.of(null), arrival);
     assertThat(DiskHeader.read(staging.resolve("comes/_data/disk0.qcow2"), "").bytes())

@@ -12,12 +12,12 @@ import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.agent.effect.IncomingVmTask;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.transfer.TransferStream;
+import dev.skein.worker.vm.IncomingVm;
 import dev.skein.worker.vm.RunningVm;
 import dev.skein.worker.vm.Swtpm;
 import dev.skein.worker.vm.VmDisk;
 import dev.skein.worker.vm.VmIdentities;
 import dev.skein.worker.vm.VmIdentityFile;
-import dev.skein.worker.vm.VmRuntime;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -92,7 +92,7 @@ final class MigrationTarget implements AutoCloseable {
         parts.network().attach(task.network().forGuest(VmIdentities.complete(guest, identity)));
     ports = attached.ports();
     var arrival =
-        new VmRuntime.IncomingVm(
+        new IncomingVm(
             staging, offer.getDisksMap(), offer.getSeed().toByteArray(), identity);
     var vm = fetched.receive(task.spec(), task.provisions(attached), arrival);
     var qmp = vm.qmp();

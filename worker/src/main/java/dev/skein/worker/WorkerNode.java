@@ -2,14 +2,9 @@ package dev.skein.worker;
 
 import dev.skein.common.crypto.SystemAuthorities;
 import dev.skein.common.net.NumericAddress;
-import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.oci.NodeImages;
 import dev.skein.host.process.Threads;
-import dev.skein.ingress.EndpointTable;
-import dev.skein.ingress.IngressMesh;
-import dev.skein.ingress.MeshStatus;
-import dev.skein.ingress.PortKey;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.network.Networks;
 import dev.skein.overlay.HostTaskNetwork;
@@ -19,11 +14,8 @@ import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.FloatingOrder;
 import dev.skein.proto.v1.LogSettings;
-import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeFloating;
-import dev.skein.proto.v1.NodeOutlook;
-import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.AgentConfig;
 import dev.skein.worker.agent.AgentListener;
@@ -31,7 +23,6 @@ import dev.skein.worker.agent.FileJournal;
 import dev.skein.worker.agent.ImageQueries;
 import dev.skein.worker.agent.log.LogStore;
 import dev.skein.worker.agent.log.forward.LogForwarder;
-import dev.skein.worker.agent.mesh.MeshDriver;
 import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.agent.session.ManagerConnector;
 import dev.skein.worker.agent.task.WorkerTask;
@@ -45,13 +36,6 @@ import dev.skein.worker.local.InProcessGrpcServer;
 import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.NetworkDoctorService;
 import dev.skein.worker.route.EncryptedRecord;
-import dev.skein.worker.route.NodeRouting;
-import dev.skein.worker.route.RouteMetrics;
-import dev.skein.worker.route.RouteProber;
-import dev.skein.worker.runtime.TaskRuntime;
-import dev.skein.worker.stats.OutlookSampler;
-import dev.skein.worker.stats.StatsSampler;
-import dev.skein.worker.stats.UsageMetrics;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferConfig;
 import dev.skein.worker.vm.migrate.QemuMigrator;
@@ -67,17 +51,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalDouble;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 
 /// A worker: the agent with the node's runtimes, network and mesh.
 ///
@@ -96,12 +75,8 @@ public final class WorkerNode implements AutoCloseable {
   private static final Duration DISK_CHECK_PERIOD = Duration.ofSeconds(30);
 
   private final Runtimes runtimes;
-  private final IngressMesh mesh;
-  private final MeshDriver driver;
-  private final NodeRouting routing;
-  private final RouteProber prober;
+  private final NodeIngress ingress;
   private final NodeFloatingAddress floating;
-  private final InetAddress address;
   private final Tunnel tunnel;
   private final HostTaskNetwork hostPorts;
   private final NodeNetworks networks;
@@ -116,17 +91,12 @@ public final class WorkerNode implements AutoCloseable {
   private final DockerEngineServices engine;
   private final LogStore logs;
   private final LogForwarder forwarder;
-  private final CompletableFuture<Agent> agent = new CompletableFuture<>();
+  private final AgentHandle agent = new AgentHandle();
   private final Thread takeover;
   private final ExecutorService blocking = Executors.newVirtualThreadPerTaskExecutor();
-  private final Thread watcher;
-  private final Thread meter;
-  private final Thread imageCollector;
-  private final Thread forecaster;
-  private volatile NodeOutlook outlook = NodeOutlook.getDefaultInstance();
-  private Set<PortKey> unserved = Set.of();
-  private volatile Optional<ProxyOutage> proxyOutage = Optional.empty();
-  private volatile boolean closed;
+  private final PeriodicWork watcher;
+  private final NodeMeter meter;
+  private final PeriodicWork imageCollector;
   private volatile boolean leaving;
 
   /// Opens the runtimes; [#start] starts the worker.
@@ -142,19 +112,18 @@ public final class WorkerNode implements AutoCloseable {
       AgentListener listener)
       throws IOException {
     this.tunnel = tunnel;
-    address = config.address();
+    var address = config.address();
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
     runtimes.containers().allowPrivileged(config.allowPrivileged());
     runtimes.machines().allowEmulation(config.allowEmulation());
-    var leader = new LeaderCalls(() -> Optional.ofNullable(present()).flatMap(Agent::leader));
+    var leader = new LeaderCalls(agent::leader);
     transfers = new NodeTransfers(transfer, config.directory(), leader);
     transfers.onPorts(tunnel::listen, tunnel::dial);
     runtimes.containers().useTransfers(transfers);
     formerNodeIds =
         VolumeNodeHistory.succeed(
             runtimes.volumes(), config.nodeId(), config.directory().resolve("has-volumes"));
-    driver = new MeshDriver(this::serve, blocking, this::meshLetGo);
     hostPorts =
         new HostTaskNetwork(address, config.everyAddress(), config.random(), this::isMeshPort);
     networks =
@@ -176,12 +145,12 @@ public final class WorkerNode implements AutoCloseable {
                 transfers,
                 config.hostname(),
                 config.clock(),
-                id -> agent.join().task(id) != null,
+                id -> agent.future().join().task(id) != null,
                 this::isConnected),
             config.directory().resolve("migrations"));
     volumes = new NodeVolumes(config, transfers, runtimes, migrator, leader);
-    mesh = NodeMesh.open(config, networks, blocking);
-    routing = new NodeRouting(mesh::route, routingStore);
+    var mesh = NodeMesh.open(config, networks, blocking);
+    ingress = new NodeIngress(mesh, address, tunnel, routingStore, agent, blocking, this::noteUnserved);
     floating =
         new NodeFloatingAddress(
             Namespace.HOST,
@@ -189,9 +158,6 @@ public final class WorkerNode implements AutoCloseable {
             floatingObstacle(config),
             config.nanoTime(),
             this::describeOnceTakenOver);
-    prober =
-        new RouteProber(
-            id -> agent.join().task(id), (id, result) -> agent.join().routeProbed(id, result));
     describer =
         new NodeDescriber(
             config.version(),
@@ -226,35 +192,11 @@ public final class WorkerNode implements AutoCloseable {
     networks.onChange(this::describeOnceTakenOver);
     tunnel.onChange(this::describeOnceTakenOver);
     volumes.onChange(this::describeOnceTakenOver);
-    mesh.onDrained(this::meshLetGo);
-    mesh.onWaiting(this::meshWaits);
-    meter =
-        Thread.ofVirtual()
-            .name("node-stats")
-            .unstarted(() -> measure(new StatsSampler(config.nanoTime())));
-    var outlooks =
-        new OutlookSampler(
-            List.of(
-                Objects.requireNonNull(config.directory().getParent()),
-                config.directory().resolveSibling("volumes")),
-            runtimes.containers(),
-            runtimes.all(),
-            transfer.wallClock(),
-            config.nanoTime());
-    forecaster =
-        Thread.ofVirtual()
-            .name("node-outlook")
-            .unstarted(
-                () -> repeat(OutlookSampler.PERIOD, () -> outlook = outlooks.sample(session())));
-    watcher =
-        Thread.ofVirtual()
-            .name("node-description")
-            .unstarted(() -> repeat(DESCRIBE_PERIOD, this::describeAnew));
+    // Ports are tried again, and the HTTP proxy fails and recovers, between two tables.
+    meter = new NodeMeter(config, transfer.wallClock(), runtimes, mesh, forwarder, agent, this::noteUnserved);
+    watcher = new PeriodicWork("node-description", DESCRIBE_PERIOD::toNanos, this::describeAnew);
     images = new ImageService(runtimes.containers(), new ImageQueries(leader), config.clock());
-    imageCollector =
-        Thread.ofVirtual()
-            .name("image-collector")
-            .unstarted(() -> repeat(DISK_CHECK_PERIOD, this::tendDisk));
+    imageCollector = new PeriodicWork("image-collector", DISK_CHECK_PERIOD::toNanos, this::tendDisk);
     var services = new ArrayList<>(engine.services());
     services.add(new JoinedNetworksService(networks));
     services.add(new VolumeService(runtimes.volumes(), volumes::users));
@@ -307,12 +249,12 @@ public final class WorkerNode implements AutoCloseable {
     try {
       networks.serveNames();
       engine.load();
-      routing.restore();
+      ingress.restoreRoutes();
       var made =
           new Agent(
               new AgentConfig(
                   config.nodeId(),
-                  address.getHostAddress(),
+      config.address().getHostAddress(),
                   config.managers(),
                   config.clock(),
                   config.nanoTime(),
@@ -322,28 +264,28 @@ public final class WorkerNode implements AutoCloseable {
               runtimes.byName(),
               networks,
               migrator,
-              driver.andThen(routing::tableChanged).andThen(prober::tableChanged),
+      ingress.tables(),
               FileJournal.open(config.directory().resolve(JOURNAL)),
               description(),
               listener);
       migrator.recover();
       hostPorts.guardWith(tunnel);
       networks.start();
-      agent.complete(made);
+      agent.future().complete(made);
       engine.attach(made);
       volumes.attach(made, this::describeAnew);
       made.hooks().onMessage(this::received);
       var guests = new GuestWatcher(runtimes.machines(), networks, config.clock(), made::guestSeen);
       made.hooks().onGuest(guests::watch);
-      made.hooks().confirmRoutingAfter(() -> driver.settled().thenCompose(_ -> routing.served()));
+      made.hooks().confirmRoutingAfter(ingress::served);
       made.hooks().keepLogsIn(logs, this::configureLogs);
       made.start();
     } catch (IOException e) {
-      agent.completeExceptionally(e);
+      agent.future().completeExceptionally(e);
       // A daemon that ends and is restarted is better than tasks without one.
       throw new UncheckedIOException("the tasks of this node can't be taken over", e);
     } catch (RuntimeException e) {
-      agent.completeExceptionally(e);
+      agent.future().completeExceptionally(e);
       throw e;
     }
   }
@@ -360,12 +302,11 @@ public final class WorkerNode implements AutoCloseable {
     if (message.hasFloating() && !leaving) {
       floating.follow(message.getFloating());
     }
-    routing.received(message);
+    ingress.received(message);
     volumes.received(message);
     if (message.hasAccepted()) {
       transfers.sessionBegan();
-      // The leader may be another, with another clock.
-      LockSupport.unpark(forecaster);
+      meter.sessionBegan();
     }
     if (message.hasReboot()) {
       reboot.follow(message.getReboot());
@@ -375,64 +316,24 @@ public final class WorkerNode implements AutoCloseable {
     }
   }
 
-  /// Applies the table. Tells the managers at once when the set of unserved ports changes.
-  private MeshStatus serve(EndpointTable table) {
-    NodeMesh.carry(table, address, tunnel);
-    // The node's description says what the table waits for.
-    while (!closed && !isSealed()) {
-      LockSupport.parkNanos(NodeNetworks.REPAIR_PERIOD.toNanos());
-    }
-    var status = closed ? mesh.status() : mesh.apply(table);
-    noteUnserved();
-    return status;
-  }
-
-  private boolean isSealed() {
-    try {
-      tunnel.settle();
-      return true;
-    } catch (IOException e) {
-      return false;
-    }
-  }
-
+  /// Tells the managers at once when the set of unserved ports changes.
   private synchronized void noteUnserved() {
-    var now = mesh.status().failed().keySet();
-    var outage = mesh.proxyOutage();
-    if (!now.equals(unserved) || !outage.equals(proxyOutage)) {
-      unserved = now;
-      proxyOutage = outage;
+    if (ingress.refreshOutages()) {
       describeAnew();
     }
   }
 
   private boolean isMeshPort(int port) {
-    return driver.isPublished(port) || mesh.isRoutePort(port);
+    return ingress.isMeshPort(port);
   }
 
   /// Under a lock, so that an older description can't overtake a newer one.
   private synchronized void describeAnew() {
-    tell(now -> now.describe(description()));
+    agent.tell(now -> now.describe(description()));
   }
 
   private void describeOnceTakenOver() {
-    var _ = agent.thenAccept(_ -> describeAnew());
-  }
-
-  private void meshLetGo(String taskId) {
-    tell(present -> present.meshLetGo(taskId));
-  }
-
-  private void meshWaits(String serviceId) {
-    tell(present -> present.meshWaits(serviceId));
-  }
-
-  /// Calls the agent; does nothing while there is none.
-  private void tell(Consumer<Agent> what) {
-    var present = present();
-    if (present != null) {
-      what.accept(present);
-    }
+    var _ = agent.future().thenAccept(_ -> describeAnew());
   }
 
   /// Takes over an earlier worker's tasks, then connects to the managers and runs tasks. Returns at
@@ -442,35 +343,7 @@ public final class WorkerNode implements AutoCloseable {
     takeover.start();
     watcher.start();
     meter.start();
-    forecaster.start();
     imageCollector.start();
-  }
-
-  private void measure(StatsSampler sampler) {
-    while (!closed) {
-      LockSupport.parkNanos(sampler.pauseNanos());
-      if (!closed) {
-        // Ports are tried again, and the HTTP proxy fails and recovers, between two tables.
-        noteUnserved();
-        var sample = sampler.sample(tasks(), this::usage, mesh.stats(), mesh.httpStats());
-        var report =
-            sample.toBuilder().setLogForwardingError(forwarder.error()).setOutlook(outlook).build();
-        tell(present -> present.measured(report));
-      }
-    }
-  }
-
-  private TaskUsage usage(String taskId) throws IOException {
-    return TaskRuntime.holding(runtimes.all(), taskId).usage(taskId);
-  }
-
-  private void repeat(Duration pause, Runnable work) {
-    while (!closed) {
-      LockSupport.parkNanos(pause.toNanos());
-      if (!closed) {
-        work.run();
-      }
-    }
   }
 
   /// See [ImageService#diskPercent].
@@ -492,7 +365,7 @@ public final class WorkerNode implements AutoCloseable {
 
   /// See [Agent#stopAddressedTasks]; false until the tasks are taken over.
   public boolean stopAddressedTasks() {
-    var present = present();
+    var present = agent.present();
     return present != null && present.stopAddressedTasks();
   }
 
@@ -506,24 +379,13 @@ public final class WorkerNode implements AutoCloseable {
     engine.describe(description);
     volumes.describe(description);
     description.setBoot(reboot.describe());
-    proxyOutage.ifPresent(description::setProxyOutage);
-    // Sorted, because the managers store every description that differs from the last.
-    var failed = new TreeMap<String, String>();
-    mesh.status().failed().forEach((port, reason) -> failed.put("published port " + port, reason));
-    failed.forEach(
-        (name, reason) ->
-            description
-                .addCapabilitiesBuilder()
-                .setName(name)
-                .setAvailable(false)
-                .setReason(reason));
+    ingress.describe(description);
     return description.build();
   }
 
   /// The node's tasks by id; empty until they are taken over.
   public Map<String, WorkerTask> tasks() {
-    var present = present();
-    return present == null ? Map.of() : present.tasks();
+    return agent.tasks();
   }
 
   /// The runtimes' warnings, each with the names of the tasks and one-off containers that have it.
@@ -551,38 +413,27 @@ public final class WorkerNode implements AutoCloseable {
 
   /// Whether this node has a session with the leader.
   public boolean isConnected() {
-    var present = present();
+    var present = agent.present();
     return present != null && present.isConnected();
   }
 
   /// Whether the mesh serves a table, from the leader or from the journal.
   public boolean servesMesh() {
-    return driver.applied() != null;
+    return ingress.servesMesh();
   }
 
   /// See [Agent#busyFor]; zero until the tasks are taken over.
   public Duration busyFor() {
-    var present = present();
+    var present = agent.present();
     return present == null ? Duration.ZERO : present.busyFor();
   }
 
   /// Reports the agent, the tasks and the mesh. Blocks while it reads the kernel's counters.
   public void report(Metrics metrics) {
-    tell(present -> present.metrics().report(metrics));
+    agent.tell(present -> present.metrics().report(metrics));
     transfers.report(metrics);
-    tasks().values().forEach(task -> UsageMetrics.task(metrics, task, this::usage));
-    List<MeshService> table = Objects.requireNonNullElse(driver.applied(), List.of());
-    UsageMetrics.mesh(metrics, mesh, table);
-    RouteMetrics.report(metrics, mesh.httpStats(), table);
-  }
-
-  /// The way to the leader; null without a session.
-  private @Nullable Channel session() {
-    return Optional.ofNullable(present()).flatMap(Agent::leader).orElse(null);
-  }
-
-  private @Nullable Agent present() {
-    return agent.isDone() && !agent.isCompletedExceptionally() ? agent.join() : null;
+    meter.report(metrics);
+    ingress.report(metrics);
   }
 
   /// Makes the next worker in a directory contact only the managers of its [WorkerConfig]. No
@@ -596,7 +447,7 @@ public final class WorkerNode implements AutoCloseable {
   public CompletableFuture<Void> stopAllTasks() {
     leaving = true;
     floating.follow(FloatingOrder.getDefaultInstance());
-    return agent.thenCompose(Agent::stopAllTasks);
+    return agent.future().thenCompose(Agent::stopAllTasks);
   }
 
   /// Stops every task and one-off container, each by its own signal and grace period, because the
@@ -604,7 +455,7 @@ public final class WorkerNode implements AutoCloseable {
   ///
   /// @return false if some are left
   public boolean shutDown() throws InterruptedException {
-    var present = takeover.join(TAKEOVER_PATIENCE) ? present() : null;
+    var present = takeover.join(TAKEOVER_PATIENCE) ? agent.present() : null;
     if (present == null) {
       return false;
     }
@@ -618,7 +469,7 @@ public final class WorkerNode implements AutoCloseable {
 
   /// See [Agent#announceRestart]; does nothing until the tasks are taken over.
   public void announceRestart() throws InterruptedException {
-    var present = present();
+    var present = agent.present();
     if (present != null && !leaving) {
       present.announceRestart();
     }
@@ -627,7 +478,10 @@ public final class WorkerNode implements AutoCloseable {
   /// Ends the session in order and stops the mesh. Tasks keep running.
   @Override
   public void close() {
-    closed = true;
+    ingress.stopApplying();
+    watcher.stop();
+    meter.stop();
+    imageCollector.stop();
     floating.close(!leaving);
     local.close();
     volumes.close();
@@ -637,23 +491,11 @@ public final class WorkerNode implements AutoCloseable {
     migrator.close();
     transfers.close();
     engine.close();
-    LockSupport.unpark(watcher);
-    LockSupport.unpark(meter);
-    LockSupport.unpark(forecaster);
-    LockSupport.unpark(imageCollector);
     Threads.join(takeover);
-    var present = present();
-    if (present != null) {
-      present.close();
-    }
-    prober.close();
+    agent.tell(Agent::close);
+    ingress.stopProbing();
     forwarder.close();
-    routing.close();
-    if (leaving) {
-      mesh.leave();
-    } else {
-      mesh.close();
-    }
+    ingress.close(leaving);
     networks.close();
     runtimes.close();
     blocking.shutdown();

@@ -1,4 +1,4 @@
-package dev.skein.system.suite;
+package dev.skein.chaos.story;
 
 import dev.skein.testing.DaemonLogs;
 import java.io.IOException;

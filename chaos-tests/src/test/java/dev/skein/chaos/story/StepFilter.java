@@ -1,4 +1,4 @@
-package dev.skein.system.suite;
+package dev.skein.chaos.story;
 
 import java.util.List;
 import org.junit.jupiter.api.Order;

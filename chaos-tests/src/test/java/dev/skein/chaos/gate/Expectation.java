@@ -11,6 +11,11 @@ import java.util.stream.Collectors;
 sealed interface Expectation {
   String NODE = "NODE";
 
+  Raises DOWN = raises(ProblemType.PROBLEM_TYPE_NODE_DOWN);
+  Raises UNREACHABLE =
+      raises(ProblemType.PROBLEM_TYPE_MANAGER_UNREACHABLE, ProblemType.PROBLEM_TYPE_NODE_DOWN);
+  Silence SILENCE = new Silence();
+
   /// Describes it for the matrix and for failures.
   String text();
 

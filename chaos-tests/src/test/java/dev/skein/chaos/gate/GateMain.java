@@ -100,12 +100,12 @@ public final class GateMain {
             out.println(line);
             timeline.println(line);
           };
-      var rows = new ArrayList<>(Row.ALL);
+      var rows = new ArrayList<>(Rows.ALL);
       if (options.upgrade != null) {
         if (!Files.isExecutable(options.upgrade)) {
           throw new IllegalArgumentException(options.upgrade + " is not a skein script");
         }
-        rows.add(Row.upgrade(options.upgrade.toAbsolutePath().toString()));
+        rows.add(ManagerRows.upgrade(options.upgrade.toAbsolutePath().toString()));
       }
       if (options.problems) {
         if (options.brief) {

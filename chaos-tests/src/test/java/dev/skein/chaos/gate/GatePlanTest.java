@@ -13,15 +13,15 @@ class GatePlanTest {
 
   @Test
   void aSeedGivesTheSamePlanAndAnotherSeedAnother() {
-    assertThat(GatePlan.of(Row.ALL, false, 1)).isEqualTo(GatePlan.of(Row.ALL, false, 1));
-    assertThat(GatePlan.of(Row.ALL, false, 1)).isNotEqualTo(GatePlan.of(Row.ALL, false, 2));
+    assertThat(GatePlan.of(Rows.ALL, false, 1)).isEqualTo(GatePlan.of(Rows.ALL, false, 1));
+    assertThat(GatePlan.of(Rows.ALL, false, 1)).isNotEqualTo(GatePlan.of(Rows.ALL, false, 2));
   }
 
   @Test
   void aFullRunHasEachRowAsOftenAsItSaysAndAHundredFaultsAtLeast() {
-    var steps = GatePlan.of(Row.ALL, false, 3).steps();
+    var steps = GatePlan.of(Rows.ALL, false, 3).steps();
     assertThat(steps).hasSizeGreaterThanOrEqualTo(100);
-    for (var row : Row.ALL) {
+    for (var row : Rows.ALL) {
       assertThat(steps).filteredOn(step -> step.row().equals(row)).hasSize(row.count() + 1);
       assertThat(steps).filteredOn(step -> step.row().equals(row) && step.checked()).hasSize(1);
     }
@@ -29,7 +29,7 @@ class GatePlanTest {
 
   @Test
   void everyStepCanBeCarriedOut() {
-    for (var step : GatePlan.of(Row.ALL, false, 4).steps()) {
+    for (var step : GatePlan.of(Rows.ALL, false, 4).steps()) {
       var fault = step.row().findFault();
       assertThat(fault).as(step.row().name()).isPresent();
       assertThat(FaultCatalogue.options(fault.orElseThrow(), step.options())).isNotNull();
@@ -39,14 +39,14 @@ class GatePlanTest {
 
   @Test
   void aShortRunIsAPartOfAFullOne() {
-    assertThat(GatePlan.of(Row.ALL, true, 5).steps()).hasSizeBetween(15, 40);
-    assertThat(Row.ALL)
+    assertThat(GatePlan.of(Rows.ALL, true, 5).steps()).hasSizeBetween(15, 40);
+    assertThat(Rows.ALL)
         .allSatisfy(row -> assertThat(row.shortCount()).isLessThan(Math.max(1, row.count())));
   }
 
   @Test
   void aShortRunChecksTheProblemsOfThreeRows() {
-    assertThat(GatePlan.of(Row.ALL, true, 5).steps())
+    assertThat(GatePlan.of(Rows.ALL, true, 5).steps())
         .filteredOn(Step::checked)
         .extracting(step -> step.row().name())
         .containsExactlyInAnyOrder("kill the leader", "crash a worker", "a worker's tasks hang");
@@ -54,7 +54,7 @@ class GatePlanTest {
 
   @Test
   void aLongerHoldAddsToTheBudgetOnlyWhereEachCallIsSlow() {
-    assertThat(Row.ALL)
+    assertThat(Rows.ALL)
         .filteredOn(row -> row.budgets(Duration.ofMinutes(2)) > 1)
         .extracting(Row::name)
         .containsExactly("a worker is far away", "HTTPS: every new proxy is killed");
@@ -62,7 +62,7 @@ class GatePlanTest {
 
   @Test
   void theRowsOfTheFrontDoorComeLast() {
-    assertThat(GatePlan.of(Row.ALL, true, 5).steps())
+    assertThat(GatePlan.of(Rows.ALL, true, 5).steps())
         .extracting(step -> step.row().https())
         .contains(true, false)
         .isSorted();
@@ -70,7 +70,7 @@ class GatePlanTest {
 
   @Test
   void theVariantsOfARowTakeTurns() {
-    var clock = Row.ALL.stream().filter(row -> row.fault().equals("clock.offset")).toList();
+    var clock = Rows.ALL.stream().filter(row -> row.fault().equals("clock.offset")).toList();
     assertThat(GatePlan.of(clock, false, 6).steps())
         .filteredOn(step -> !step.checked())
         .extracting(Step::options)
@@ -81,24 +81,24 @@ class GatePlanTest {
   void theTimeIsLookedAtBeforeEveryStep() {
     var left = new AtomicInteger(3);
     var steps = new ArrayList<Step>();
-    GatePlan.stepsWhile(Row.ALL, true, 7, () -> left.getAndDecrement() > 0)
+    GatePlan.stepsWhile(Rows.ALL, true, 7, () -> left.getAndDecrement() > 0)
         .forEachRemaining(steps::add);
-    assertThat(steps).isEqualTo(GatePlan.of(Row.ALL, true, 7).steps().subList(0, 3));
+    assertThat(steps).isEqualTo(GatePlan.of(Rows.ALL, true, 7).steps().subList(0, 3));
   }
 
   @Test
   void aLongRunGoesOnWithTheNextSeedsPlan() {
-    var first = GatePlan.of(Row.ALL, true, 7).steps();
-    var steps = GatePlan.stepsWhile(Row.ALL, true, 7, () -> true);
+    var first = GatePlan.of(Rows.ALL, true, 7).steps();
+    var steps = GatePlan.stepsWhile(Rows.ALL, true, 7, () -> true);
     for (var step : first) {
       assertThat(steps.next()).isEqualTo(step);
     }
-    assertThat(steps.next()).isEqualTo(GatePlan.of(Row.ALL, true, 8).steps().getFirst());
+    assertThat(steps.next()).isEqualTo(GatePlan.of(Rows.ALL, true, 8).steps().getFirst());
   }
 
   @Test
   void faultsOfManagersMayCostNoCall() {
-    assertThat(Row.ALL)
+    assertThat(Rows.ALL)
         .allSatisfy(
             row -> {
               // A row for standbys also cuts off the owner.

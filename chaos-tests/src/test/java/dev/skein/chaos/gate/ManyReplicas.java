@@ -24,6 +24,18 @@ record ManyReplicas(TestLab lab, Workload workload, MeshProbe mesh, Matrix matri
 
   private static final long REPLICAS = SpecLimits.REPLICAS;
 
+  static final Row ROW =
+      Row.row(
+          REPLICAS + " replicas come and go",
+          "none",
+          Row.Target.MANAGERS,
+          0,
+          0,
+          Row.PLAIN,
+          1,
+          1,
+          Expectation.nothing("it is a load, not a fault"));
+
   /// Replicas that surely get a task: a few tasks of other services may wait too.
   private static final int TASKS = ReconcilePlanner.WAITING_MAX * 9 / 10;
 
@@ -39,8 +51,7 @@ record ManyReplicas(TestLab lab, Workload workload, MeshProbe mesh, Matrix matri
   private static final long LEADER_CHANGES_MAX = 2;
 
   void comeAndGo() throws IOException {
-    var row = Row.crowd(REPLICAS);
-    lab.note("== " + row.name());
+    lab.note("== " + ROW.name());
     var reigns = lab.reigns().size();
     workload.takeLongestGap();
     var began = System.nanoTime();
@@ -53,19 +64,19 @@ record ManyReplicas(TestLab lab, Workload workload, MeshProbe mesh, Matrix matri
       lab.await("all tasks are gone", WITHIN, () -> !hasLastTask());
       lab.remove(SERVICE);
     } catch (IOException e) {
-      matrix.problem(row, String.valueOf(e.getMessage()));
+      matrix.problem(ROW, String.valueOf(e.getMessage()));
     }
     var gone = System.nanoTime();
     var gap = workload.takeLongestGap();
     if (gap.compareTo(GAP_MAX) > 0) {
-      matrix.problem(row, "%d ms without an acknowledged change".formatted(gap.toMillis()));
+      matrix.problem(ROW, "%d ms without an acknowledged change".formatted(gap.toMillis()));
     }
     var changes = lab.reigns().size() - reigns;
     if (changes > LEADER_CHANGES_MAX) {
-      matrix.problem(row, "the leader changed %d times".formatted(changes));
+      matrix.problem(ROW, "the leader changed %d times".formatted(changes));
     }
     matrix.add(
-        row, gap, Duration.ofNanos(gone - made), Requests.of(mesh.between(began, gone), Set.of()));
+        ROW, gap, Duration.ofNanos(gone - made), Requests.of(mesh.between(began, gone), Set.of()));
     lab.note(
         "   made in %d ms, gone in %d ms, gap %d ms, %d changes of leader"
             .formatted(

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Test;
 /// Tests how the gate judges its findings.
 class MatrixTest {
 
-  private static final Row ROW = Row.ALL.getFirst();
-  private static final Row OTHER = Row.ALL.getLast();
+  private static final Row ROW = Rows.ALL.getFirst();
+  private static final Row OTHER = Rows.ALL.getLast();
   private static final Verdict HELD = new Verdict.Held("a", Map.of());
   private static final SabotageTally ALL_CAUGHT =
       new SabotageTally(List.of(Defect.values()), List.of(), List.of());

@@ -3,6 +3,7 @@ package dev.skein.system.suite;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.gate.Row;
+import dev.skein.chaos.gate.Rows;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -78,7 +79,7 @@ class ReleaseOnlyTest {
   }
 
   private static List<String> problems(TestSources sources) {
-    var shortRows = Row.ALL.stream().filter(row -> row.shortCount() > 0).map(Row::name).toList();
+    var shortRows = Rows.ALL.stream().filter(row -> row.shortCount() > 0).map(Row::name).toList();
     var problems = new ArrayList<String>();
     for (var exclusion : sources.exclusions()) {
       if (exclusion.cheaper().isEmpty() && exclusion.gateRows().isEmpty()) {

@@ -3,25 +3,42 @@ package dev.skein.chaos.check;
 import dev.skein.chaos.check.ClusterSnapshot.ServiceView;
 import dev.skein.chaos.check.ClusterSnapshot.TaskView;
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.BinaryOperator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Checks that each slot had at most one wanted task in every snapshot, and that two tasks of a
 /// slot never ran together for too long. Ignores services that update start-first.
 ///
-/// Keeps only current overlaps, not past snapshots. Used by one thread.
+/// Keeps one overlap for each slot, and no past snapshots. Used by one thread.
 public final class UniqueSlotsCheck {
   /// This check's name in verdicts.
   public static final String CHECK = "slots-unique";
 
+  /// A time in which a slot had several tasks. Its times are those of the snapshots.
+  ///
+  /// @param tasks as in the last snapshot that showed the overlap
+  /// @param counted the last part of the time, in which no old task's node was away
+  /// @param violates whether it lasted too long, or several of the tasks were wanted
+  public record Overlap(
+      List<TaskView> tasks, long fromNanos, long toNanos, Duration counted, boolean violates) {}
+
+  private static final Comparator<Overlap> SEVERITY =
+      Comparator.comparing(Overlap::violates).thenComparingLong(it -> it.toNanos - it.fromNanos);
+
   private final Duration overlapMax;
   // For each place whose tasks overlap: when that was first seen.
   private final Map<String, Long> overlapSince = new HashMap<>();
+  // For each of those places without an old task on a node that is away: since when that holds.
+  private final Map<String, Long> countedSince = new HashMap<>();
+  private final Map<String, Overlap> worst = new TreeMap<>();
   private final Set<String> duplicates = new HashSet<>();
   private Verdict.@Nullable Violated violation;
   private long glimpses;
@@ -40,6 +57,13 @@ public final class UniqueSlotsCheck {
   ///
   /// @param running ids of the tasks that really run, regardless of the managers' state
   public void observe(ClusterSnapshot snapshot, Set<String> running) {
+    observe(snapshot, running, Set.of());
+  }
+
+  /// Checks one snapshot during a fault.
+  ///
+  /// @param away ids of the nodes that can't learn that their tasks were replaced
+  public void observe(ClusterSnapshot snapshot, Set<String> running, Set<String> away) {
     glimpses++;
     tasks += snapshot.tasks().size();
     Set<String> startFirst =
@@ -53,29 +77,39 @@ public final class UniqueSlotsCheck {
             .filter(task -> task.slot() > 0 || !task.node().isEmpty())
             .collect(Collectors.groupingBy(TaskView::place));
     for (var place : places.entrySet()) {
-      wanted(place.getKey(), place.getValue());
-      overlap(snapshot.nanos(), place.getKey(), place.getValue(), running);
+      wanted(snapshot.nanos(), place.getKey(), place.getValue());
+      var both = place.getValue().stream().filter(task -> running.contains(task.id())).toList();
+      overlap(snapshot.nanos(), place.getKey(), both, away);
     }
     overlapSince.keySet().retainAll(places.keySet());
+    countedSince.keySet().retainAll(overlapSince.keySet());
   }
 
-  private void wanted(String place, List<TaskView> tasks) {
+  private void wanted(long nanos, String place, List<TaskView> tasks) {
     var wanted =
         tasks.stream().filter(TaskView::isWanted).filter(task -> !task.hasEnded()).toList();
     if (wanted.size() > 1) {
+      remember(place, new Overlap(wanted, nanos, nanos, Duration.ZERO, true));
       violated(place, place + " has " + wanted.size() + " tasks that shall run", wanted);
     }
   }
 
-  private void overlap(long nanos, String place, List<TaskView> tasks, Set<String> running) {
-    var both = tasks.stream().filter(task -> running.contains(task.id())).toList();
+  private void overlap(long nanos, String place, List<TaskView> both, Set<String> away) {
     if (both.size() < 2) {
       overlapSince.remove(place);
       return;
     }
-    var lasted = nanos - overlapSince.computeIfAbsent(place, _ -> nanos);
+    long from = overlapSince.computeIfAbsent(place, _ -> nanos);
+    if (both.stream().filter(task -> task.isWanted() || !away.contains(task.node())).count() < 2) {
+      countedSince.remove(place);
+    } else {
+      countedSince.putIfAbsent(place, nanos);
+    }
+    var lasted = nanos - countedSince.getOrDefault(place, nanos);
     longestOverlapNanos = Math.max(longestOverlapNanos, lasted);
-    if (lasted > overlapMax.toNanos()) {
+    var tooLong = lasted > overlapMax.toNanos();
+    remember(place, new Overlap(both, from, nanos, Duration.ofNanos(lasted), tooLong));
+    if (tooLong) {
       violated(
           place,
           "%d tasks of %s run at once for %d ms, more than %d"
@@ -83,6 +117,17 @@ public final class UniqueSlotsCheck {
                   both.size(), place, Duration.ofNanos(lasted).toMillis(), overlapMax.toMillis()),
           both);
     }
+  }
+
+  private void remember(String place, Overlap overlap) {
+    worst.merge(place, overlap, BinaryOperator.maxBy(SEVERITY));
+  }
+
+  /// Returns each slot's worst overlap since the last call.
+  public List<Overlap> takeOverlaps() {
+    var taken = List.copyOf(worst.values());
+    worst.clear();
+    return taken;
   }
 
   private void violated(String place, String what, List<TaskView> tasks) {

@@ -33,7 +33,6 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
@@ -53,9 +52,8 @@ final class Gate {
   /// Longer than a fault's preparation and its longest hold.
   private static final Duration DEADMAN = Duration.ofMinutes(5);
 
-  /// A worker that is cut off keeps its tasks until it hears otherwise, while they also run
-  /// elsewhere. If a fault lasts until its problem arrives, the time counts from the fault's end.
-  private static final Duration OVERLAP_MAX = Duration.ofSeconds(30);
+  /// Replaces [#SOON] in the final checks after an exception, which may have left a node dead.
+  private static final Duration AFTER_EXCEPTION = Duration.ofSeconds(20);
 
   /// Maximum time without an acknowledged change while there is a quorum.
   private static final Duration GAP_MAX = Duration.ofSeconds(30);
@@ -82,7 +80,10 @@ final class Gate {
   private final long seed;
   private final boolean crowd;
   private final Consumer<String> says;
-  private final Matrix matrix = new Matrix();
+  private final Findings findings;
+  private final Matrix matrix;
+  private long acknowledged;
+  private boolean aborted;
   private int slowness = 1;
 
   /// @param launcher the `skein` script of the build under test
@@ -95,6 +96,8 @@ final class Gate {
     this.seed = seed;
     this.crowd = crowd;
     this.says = says;
+    findings = new Findings(says);
+    matrix = findings.matrix();
   }
 
   /// Lets the clients rest longer, for a run that only checks the problems.
@@ -122,11 +125,17 @@ final class Gate {
     }
   }
 
-  /// Runs a plan.
+  /// Runs a plan. An exception fails the result, which keeps all verdicts until then.
   ///
   /// @param workers number of nodes besides the three managers
   /// @param steps run one after the other while there is a next one
-  Result run(int workers, Iterator<Step> steps) throws IOException, InterruptedException {
+  Result run(int workers, Iterator<Step> steps) throws InterruptedException {
+    findings.run("lab", () -> runInNewLab(workers, steps));
+    return findings.result(acknowledged);
+  }
+
+  private void runInNewLab(int workers, Iterator<Step> steps)
+      throws IOException, InterruptedException {
     Files.createDirectories(directory);
     var isolated = NodeIsolation.missing();
     isolated.ifPresent(why -> says.accept("nodes share this machine's network: " + why));
@@ -146,24 +155,15 @@ final class Gate {
     Json.set(swarm, "Routing.HTTPPort", FrontDoor.HTTP_PORT);
     Json.set(swarm, "Routing.HTTPSPort", FrontDoor.HTTPS_PORT);
     try (var lab = TestLab.create(launcher, plan.withSwarm(swarm))) {
-      try {
-        var result = run(lab, steps);
-        if (!result.passed()) {
-          keepOrSay(lab);
-        }
-        return result;
-      } catch (IOException | RuntimeException | Error e) {
-        try {
-          keep(lab);
-        } catch (IOException | RuntimeException keeping) {
-          e.addSuppressed(keeping);
-        }
-        throw e;
+      findings.run("load", () -> runUnderLoad(lab, steps));
+      if (!findings.result(acknowledged).passed()) {
+        keep(lab);
       }
     }
   }
 
-  private Result run(TestLab lab, Iterator<Step> steps) throws IOException, InterruptedException {
+  private void runUnderLoad(TestLab lab, Iterator<Step> steps)
+      throws IOException, InterruptedException {
     var begin = System.nanoTime();
     lab.onNote(note -> says.accept("%8.2f  %s".formatted((System.nanoTime() - begin) / 1e9, note)));
     Services.create(lab, SOON);
@@ -183,7 +183,7 @@ final class Gate {
             TaskMonitor.start(
                 managers,
                 Services.WATCHED::contains,
-                OVERLAP_MAX,
+                SlotOverlaps.MAX,
                 settings.answerSeconds(),
                 System::nanoTime);
         var mesh =
@@ -199,33 +199,70 @@ final class Gate {
       if (!workload.awaitChanges(100, SOON)) {
         throw new IOException("the workload does not get going");
       }
-      var random = new Random(seed);
+      var load = new Load(workload, monitor, new SlotOverlaps(lab, monitor, begin));
       try (var door = new FrontDoor(lab, pause)) {
-        while (steps.hasNext()) {
-          var step = steps.next();
-          var calls = step.row().https() ? door.probe(SOON) : mesh;
-          try (var alerts = new AlertCheck(lab, step.row(), matrix)) {
-            inject(lab, step, workload, monitor, calls, alerts, random);
-          }
-        }
+        injectAll(lab, steps, load, mesh, door);
       }
-      if (crowd) {
-        new ManyReplicas(lab, workload, mesh, matrix).comeAndGo();
+      if (crowd && !aborted) {
+        runRow(ManyReplicas.ROW, load, new ManyReplicas(lab, workload, mesh, matrix)::comeAndGo);
       }
-      workload.stopClients();
-      var all = new ArrayList<Verdict>();
-      if (!workload.awaitWatchers(SOON)) {
-        lab.note("not every watcher was told of everything in time");
-      }
-      lab.note("auditing " + workload.acknowledged() + " acknowledged operations");
-      all.addAll(
-          new WorkloadChecks(managers, settings, System::nanoTime)
-              .of(history, workload.lastChange(), lab.reigns(), SOON));
-      all.add(monitor.awaitConvergence(SOON));
-      all.addAll(monitor.verdicts());
-      all.add(matrix.requests());
-      return new Result(matrix, all, workload.acknowledged());
+      audit(lab, load, history, new WorkloadChecks(managers, settings, System::nanoTime));
     }
+  }
+
+  /// The clients and observers that run during all rows.
+  private record Load(Workload workload, TaskMonitor monitor, SlotOverlaps overlaps) {}
+
+  private void injectAll(
+      TestLab lab, Iterator<Step> steps, Load load, MeshProbe mesh, FrontDoor door)
+      throws InterruptedException {
+    var random = new Random(seed);
+    while (!aborted && steps.hasNext()) {
+      var step = steps.next();
+      runRow(
+          step.row(),
+          load,
+          () -> {
+            var calls = step.row().https() ? door.probe(SOON) : mesh;
+            try (var alerts = new AlertCheck(lab, step.row(), matrix)) {
+              inject(lab, step, load, calls, alerts, random);
+            }
+          });
+    }
+  }
+
+  private void runRow(Row row, Load load, Findings.Stage injection) throws InterruptedException {
+    Findings.Stage judged =
+        () -> {
+          try {
+            injection.run();
+          } finally {
+            load.overlaps().judge(row, matrix);
+          }
+        };
+    aborted = !findings.runRow(row, judged);
+  }
+
+  private void audit(TestLab lab, Load load, OperationHistory history, WorkloadChecks checks)
+      throws InterruptedException {
+    var within = aborted ? AFTER_EXCEPTION : SOON;
+    var workload = load.workload();
+    findings.run(
+        "clients",
+        () -> {
+          workload.stopClients();
+          if (!workload.awaitWatchers(within)) {
+            lab.note("not every watcher was told of everything in time");
+          }
+        });
+    acknowledged = workload.acknowledged();
+    lab.note("auditing " + acknowledged + " acknowledged operations");
+    findings.run(
+        "history",
+        () ->
+            checks.of(history, workload.lastChange(), lab.reigns(), within).forEach(findings::add));
+    findings.add(load.monitor().awaitConvergence(within));
+    load.monitor().verdicts().forEach(findings::add);
   }
 
   /// Waits until every node's mesh answers a further call.
@@ -248,14 +285,9 @@ final class Gate {
   }
 
   private void inject(
-      TestLab lab,
-      Step step,
-      Workload workload,
-      TaskMonitor monitor,
-      MeshProbe mesh,
-      AlertCheck alerts,
-      Random random)
+      TestLab lab, Step step, Load load, MeshProbe mesh, AlertCheck alerts, Random random)
       throws IOException {
+    var workload = load.workload();
     var row = step.row();
     var fault = row.findFault().orElseThrow();
     var unsupported = ContainerFaults.unsupported(fault, lab).or(() -> fault.unsupported(lab));
@@ -265,12 +297,14 @@ final class Gate {
     }
     lab.note("== " + row.name() + (step.checked() ? ", which raises " + row.expects().text() : ""));
     var targets = targets(lab, row, random);
+    if (row.fault().equals("snapshot.flip")) {
+      awaitSnapshot(lab, targets.getFirst());
+    }
     if (step.checked()) {
       alerts.prepare(targets.getFirst());
     }
     workload.takeLongestGap();
-    var awaitsProblem = step.checked() && row.expects() instanceof Expectation.Raises;
-    monitor.allowOverlaps(awaitsProblem || StandbyRows.includes(row));
+    load.overlaps().excuse(step, targets);
     var began = System.nanoTime();
     var injections = new ArrayList<Injection>();
     // The probe remembers too few calls for a long hold and the time after it.
@@ -283,7 +317,7 @@ final class Gate {
                 new FaultTarget(
                     lab,
                     target,
-                    FaultCatalogue.options(fault, options(step, target)),
+                    FaultCatalogue.options(fault, step.optionsAt(target.name())),
                     DEADMAN,
                     random)));
       }
@@ -297,9 +331,15 @@ final class Gate {
       matrix.skip(row, e.why());
       return;
     } finally {
-      monitor.allowOverlaps(StandbyRows.includes(row));
+      // A row for standbys goes on to cut nodes off while its fault ends.
+      if (!StandbyRows.includes(row)) {
+        load.overlaps().excuseNone();
+      }
+      lab.note("   the hold is over");
       endAll(row, injections);
+      load.overlaps().excuseNone();
     }
+    lab.note("   the fault has ended");
     var ended = System.nanoTime();
     try {
       lab.await(ClusterCondition.ready(), SOON);
@@ -312,7 +352,7 @@ final class Gate {
     } catch (IOException e) {
       matrix.problem(row, String.valueOf(e.getMessage()));
     }
-    if (!(monitor.awaitConvergence(SOON) instanceof Verdict.Held)) {
+    if (!(load.monitor().awaitConvergence(SOON) instanceof Verdict.Held)) {
       matrix.problem(row, "what runs is not what is wanted, two minutes after the fault's end");
     }
     var whole = System.nanoTime();
@@ -346,10 +386,6 @@ final class Gate {
                 workload.acknowledged(),
                 requests.lost().size(),
                 requests.calls()));
-    // The final verdict does not say after which fault it became violated.
-    if (monitor.verdicts().getFirst() instanceof Verdict.Violated slots) {
-      lab.note("   %d slots have had two tasks so far".formatted(slots.count()));
-    }
     alerts.awaitRecovery(targets.getFirst());
   }
 
@@ -362,13 +398,20 @@ final class Gate {
             Duration.ofNanos(call.tookNanos()).toMillis());
   }
 
-  /// A node can't be cut off from itself: use the next manager instead.
-  private static Map<String, String> options(Step step, LabNode target) {
-    var peers = step.options().get("peers");
-    if (peers == null || !peers.equals(target.name())) {
-      return step.options();
-    }
-    return Map.of("peers", target.name().equals("m1") ? "m2" : "m1");
+  /// A young cluster has no snapshot, and the row would be skipped if it came early in its part.
+  private void awaitSnapshot(TestLab lab, LabNode manager) throws IOException {
+    lab.await(
+        manager + " has a snapshot",
+        SOON.multipliedBy(2L * slowness),
+        () -> {
+          try (var files = Files.walk(manager.data().resolve("raft"))) {
+            return files.anyMatch(
+                file -> file.getFileName().toString().matches("snapshot\\.[0-9_]+"));
+          } catch (UncheckedIOException e) {
+            // The manager has removed a file meanwhile.
+            return false;
+          }
+        });
   }
 
   private static List<LabNode> targets(TestLab lab, Row row, Random random) throws IOException {
@@ -399,7 +442,6 @@ final class Gate {
           && failure.getCause() instanceof BrokenRow broken)) {
         throw new IOException("a fault does not end: " + e.getMessage(), e);
       }
-      says.accept("BROKEN " + broken.getMessage());
       matrix.problem(row, String.valueOf(broken.getMessage()));
     }
   }
@@ -412,14 +454,10 @@ final class Gate {
     }
   }
 
-  private void keep(TestLab lab) throws IOException {
-    PostMortem.keepLogs(lab, directory);
-    PostMortem.keepStates(lab, directory);
-  }
-
-  private void keepOrSay(TestLab lab) {
+  private void keep(TestLab lab) {
     try {
-      keep(lab);
+      PostMortem.keepLogs(lab, directory);
+      PostMortem.keepStates(lab, directory);
     } catch (IOException | RuntimeException e) {
       says.accept("not all could be kept: " + e);
     }

@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Option;
 
-/// `gate [--short] [--for 2h] [--seed S] [--only REGEX] [--problems] [--upgrade-to SCRIPT]`: exits
-/// with 0 only if every invariant held under every fault and every sabotage was caught.
+/// The program behind the script `gate`. It exits with 0 only if every invariant held under every
+/// fault and every sabotage was caught.
 public final class GateMain {
 
   /// The parsed command line.
@@ -39,6 +39,9 @@ public final class GateMain {
   static final class Options {
     @Option(names = "--short", description = "Some faults and sabotages only")
     boolean brief;
+
+    @Option(names = "--part", description = "Only the slice K/N of the faults, or only: sabotage")
+    @Nullable String part;
 
     @Option(names = "--for", description = "Inject faults for this time: 90s, 30m, 2h")
     @Nullable Duration longest;
@@ -58,11 +61,6 @@ public final class GateMain {
     @Option(names = "--help", usageHelp = true, description = "Print help")
     boolean help;
   }
-
-  /// Each defect needs a lab of its own. These two show that lost writes are noticed;
-  /// `RecordedChecksTest` and `ObservedChecksTest` cover the other checks without daemons.
-  private static final List<Defect> SHORT_DEFECTS =
-      List.of(Defect.FSYNC_OFF, Defect.DROPPED_COMMIT);
 
   private GateMain() {}
 
@@ -86,8 +84,11 @@ public final class GateMain {
   private static int run(Options options, PrintStream out)
       throws IOException, InterruptedException {
     var top = Path.of(System.getProperty("skein.top", "")).toAbsolutePath();
-    var directory =
-        top.resolve("chaos-tests").resolve("target").resolve("gate").resolve("" + options.seed);
+    var part = options.part == null ? GatePart.WHOLE : GatePart.parse(options.part);
+    if (options.part != null && (options.longest != null || options.only != null)) {
+      throw new IllegalArgumentException("--part divides a whole run: leave out --for and --only");
+    }
+    var directory = top.resolve("chaos-tests/target/gate").resolve(part.directory(options.seed));
     out.println("seed " + options.seed + "; what a failing run leaves: " + directory);
     Files.createDirectories(directory);
     try (var timeline =
@@ -120,14 +121,18 @@ public final class GateMain {
           throw new IllegalArgumentException("--only \"" + only + "\" matches no row of this run");
         }
       }
-      var gate = new Gate(top.resolve("skein"), directory, options.seed, only == null, says);
-      if (options.problems) {
-        gate.lighten();
+      var result = new Gate.Result(new Matrix(), List.of(), 0);
+      if (part.injects()) {
+        var crowd = only == null && part.hasCrowd();
+        var gate = new Gate(top.resolve("skein"), directory, options.seed, crowd, says);
+        if (options.problems) {
+          gate.lighten();
+        }
+        result = gate.run(options.brief ? 2 : 3, steps(rows, options, part));
+        says.accept("");
+        says.accept(result.matrix().text(result.verdicts()));
       }
-      var result = gate.run(options.brief ? 2 : 3, steps(rows, options));
-      says.accept("");
-      says.accept(result.matrix().text(result.verdicts()));
-      var defects = options.brief ? SHORT_DEFECTS : List.of(Defect.values());
+      var defects = part.defects(options.brief);
       var controls =
           only != null
               ? new SabotageTally(List.of(), List.of(), List.of(Defect.values()))
@@ -140,10 +145,14 @@ public final class GateMain {
   }
 
   /// The steps of one plan; or, with a time limit, of as many plans as fit.
-  private static Iterator<Step> steps(List<Row> rows, Options options) {
+  private static Iterator<Step> steps(List<Row> rows, Options options, GatePart part) {
     var longest = options.longest;
     if (longest == null) {
-      return GatePlan.of(rows, options.brief, options.seed).steps().iterator();
+      var steps = GatePlan.of(rows, options.brief, options.seed, part).steps();
+      if (steps.isEmpty()) {
+        throw new IllegalArgumentException("--part " + options.part + " is empty: use fewer parts");
+      }
+      return steps.iterator();
     }
     if (longest.isZero()) {
       throw new IllegalArgumentException("--for must be more than 0");

@@ -10,6 +10,8 @@ import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.Random;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /// The faults of a run, their order and their durations: a pure function of the seed.
 ///
@@ -19,11 +21,31 @@ record GatePlan(List<Step> steps) {
   /// One injection.
   ///
   /// @param checked whether it lasts beyond `hold`, until its row's [Expectation] is checked
-  record Step(Row row, Duration hold, Map<String, String> options, boolean checked) {}
+  record Step(Row row, Duration hold, Map<String, String> options, boolean checked) {
+
+    /// The options for a target. A node can't be cut off from itself, so another manager is used.
+    Map<String, String> optionsAt(String target) {
+      return target.equals(options.get("peers"))
+          ? Map.of("peers", target.equals("m1") ? "m2" : "m1")
+          : options;
+    }
+  }
+
+  /// Puts injections of similar duration next to each other, regardless of the seed.
+  private static final Comparator<Step> BY_KIND =
+      Comparator.comparing((Step step) -> StandbyRows.includes(step.row()))
+          .thenComparing(Step::checked)
+          .thenComparing(step -> step.row().expects() instanceof Expectation.Raises);
 
   /// The plan of a full or short run. Short holds test other things than long ones, so a full run
   /// adds a checked injection to each row, with its last variant.
   static GatePlan of(List<Row> rows, boolean brief, long seed) {
+    return of(rows, brief, seed, GatePart.WHOLE);
+  }
+
+  /// The plan of one part. The seed does not decide which injections a part has, so the parts of a
+  /// run may have different seeds.
+  static GatePlan of(List<Row> rows, boolean brief, long seed, GatePart part) {
     var random = new Random(seed);
     var steps = new ArrayList<Step>();
     for (var row : rows) {
@@ -38,10 +60,24 @@ record GatePlan(List<Step> steps) {
         steps.add(new Step(row, row.holdMin(), row.variants().getLast(), true));
       }
     }
-    Collections.shuffle(steps, random);
+    var share = deal(steps, part);
+    Collections.shuffle(share, random);
     // Last, so that the proxies and their clients take no processor time from the other rows.
-    steps.sort(Comparator.comparing(step -> step.row().https()));
-    return new GatePlan(List.copyOf(steps));
+    share.sort(Comparator.comparing(step -> step.row().https()));
+    return new GatePlan(List.copyOf(share));
+  }
+
+  /// Deals the steps to the slices in turn, kind by kind, so that all slices take a similar time.
+  private static List<Step> deal(List<Step> steps, GatePart part) {
+    var byKind =
+        IntStream.range(0, steps.size())
+            .boxed()
+            .sorted(Comparator.comparing(steps::get, BY_KIND))
+            .toList();
+    return IntStream.range(0, steps.size())
+        .filter(index -> byKind.indexOf(index) % part.slices() + 1 == part.slice())
+        .mapToObj(steps::get)
+        .collect(Collectors.toCollection(ArrayList::new));
   }
 
   /// The steps of this seed's plan, then of the next seeds' plans, while `goesOn` is true. It is

@@ -96,6 +96,11 @@ final class Matrix {
     return worstGap;
   }
 
+  /// The problems so far, the oldest first. Each begins with its row's name.
+  List<String> problems() {
+    return List.copyOf(problems);
+  }
+
   /// Whether there were no problems so far.
   boolean isClean() {
     return problems.isEmpty();

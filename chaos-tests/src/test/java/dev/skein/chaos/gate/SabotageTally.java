@@ -68,7 +68,7 @@ record SabotageTally(List<Defect> caught, List<Defect> missed, List<Defect> skip
                   caught ? "caught" : "NOT CAUGHT",
                   defect.check(),
                   found.taken().toMillis() / 1e3));
-    } catch (IOException e) {
+    } catch (IOException | RuntimeException e) {
       caught = false;
       says.accept("sabotage %s: NOT CAUGHT, it failed: %s".formatted(defect.label(), e));
     }

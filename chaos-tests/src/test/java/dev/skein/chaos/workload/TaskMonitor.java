@@ -7,11 +7,13 @@ import dev.skein.chaos.check.UniqueSlotsCheck;
 import dev.skein.chaos.check.Verdict;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Polls services and their tasks during a run, through every manager in turn, together with the
@@ -30,7 +32,7 @@ public final class TaskMonitor implements AutoCloseable {
   private final Thread thread;
   private @Nullable ClusterSnapshot latest;
   private volatile boolean stopped;
-  private volatile boolean overlapsAllowed;
+  private volatile Set<String> away = Set.of();
 
   private TaskMonitor(
       List<ManagerObserver> observers,
@@ -66,14 +68,20 @@ public final class TaskMonitor implements AutoCloseable {
   }
 
   private void run() {
+    // A search of all processes is costly, so each one serves the snapshots on both of its sides.
+    Set<String> before = Set.of();
     for (var turn = 0; !stopped; turn = (turn + 1) % observers.size()) {
       try {
-        var running = RunningTasks.ids();
+        // Read first, so that no time counts that precedes a node's return.
+        var excused = away;
         var snapshot = observers.get(turn).snapshot(included);
+        // Tasks that ran both before and after the snapshot also ran during it.
+        var after = RunningTasks.ids();
+        var running = new HashSet<>(before);
+        running.retainAll(after);
+        before = after;
         synchronized (this) {
-          // Tasks that ran both before and after the snapshot also ran during it.
-          running.retainAll(RunningTasks.ids());
-          slots.observe(snapshot, overlapsAllowed ? Set.of() : running);
+          slots.observe(snapshot, running, excused);
           endpoints.observe(snapshot);
           latest = snapshot;
         }
@@ -84,9 +92,24 @@ public final class TaskMonitor implements AutoCloseable {
     }
   }
 
-  /// Sets whether a slot's old task may run on without a limit, as on a node that stays cut off.
-  public void allowOverlaps(boolean allowed) {
-    overlapsAllowed = allowed;
+  /// Names the nodes whose replaced tasks may run on without a limit, until the next call.
+  public void setAway(Set<String> nodeIds) {
+    away = Set.copyOf(nodeIds);
+  }
+
+  /// Returns each slot's worst overlap since the last call.
+  public synchronized List<UniqueSlotsCheck.Overlap> takeOverlaps() {
+    return slots.takeOverlaps();
+  }
+
+  /// The name of a watched service, or its id if the latest snapshot lacks the service.
+  public synchronized String serviceName(String id) {
+    return Stream.ofNullable(latest)
+        .flatMap(snapshot -> snapshot.services().stream())
+        .filter(service -> service.id().equals(id))
+        .map(ClusterSnapshot.ServiceView::name)
+        .findAny()
+        .orElse(id);
   }
 
   /// The verdicts on slots and endpoints so far.

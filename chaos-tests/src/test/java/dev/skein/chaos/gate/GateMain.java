@@ -132,11 +132,9 @@ public final class GateMain {
         says.accept("");
         says.accept(result.matrix().text(result.verdicts()));
       }
-      var defects = part.defects(options.brief);
+      List<Defect> defects = only == null ? part.defects(options.brief) : List.of();
       var controls =
-          only != null
-              ? new SabotageTally(List.of(), List.of(), List.of(Defect.values()))
-              : SabotageTally.run(defects, top.resolve("skein"), directory, options.seed, says);
+          SabotageTally.run(defects, top.resolve("skein"), directory, options.seed, says);
       var ending = ExitSummary.of(result, controls);
       ending.leftOut().ifPresent(says);
       says.accept(ending.last());

@@ -36,85 +36,84 @@ import dev.skein.cli.command.volume.VolumeCommands;
 import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
+import dev.skein.cli.framework.Command.Section;
 import dev.skein.cli.framework.CommandProvider;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.whoami.WhoamiCommand;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.ServiceLoader;
-import org.jspecify.annotations.Nullable;
 
 /// All commands of the program.
-final class CommandTree {
+public final class CommandTree {
   private CommandTree() {}
 
   static Group root() {
+    List<Entry> entries = new ArrayList<>();
+    for (Section section : sections()) {
+      entries.addAll(section.entries());
+    }
     return new Group(
-        "A cluster manager: services on many nodes, kept running and reachable.",
-        new Entry("cluster", "Make a cluster of machines over ssh", ClusterCommands::group),
-        new Entry("swarm", "Make, join and manage a swarm", SwarmCommands::group),
-        new Entry("node", "Manage the nodes of a swarm", NodeCommands::group),
-        new Entry("network", "Manage networks", NetworkCommands::group),
-        new Entry("service", "Manage services", ServiceCommands::group),
-        new Entry("stack", "Deploy and manage Compose projects", StackCommands::group),
-        new Entry("route", "Show routes and their certificates", RouteCommands::group),
-        new Entry("config", "Manage configs", () -> ConfigCommands.CONFIGS.group()),
-        new Entry("secret", "Manage secrets", () -> ConfigCommands.SECRETS.group()),
-        new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),
-        new Entry("task", "Inspect and migrate tasks", TaskInspectCommand::group),
-        new Entry("vm", "Export virtual machines", VmExportCommand::group),
-        new Entry("image", "Manage the images of this node", ImageCommands::group),
-        new Entry("alert", "Show problems, and manage notifications", AlertCommands::group),
-        new Entry("user", "Manage users and their roles", UserCommands::group),
-        new Entry("token", "Manage the tokens of users", TokenCommands::group),
-        new Entry("context", "Manage names for daemons", ContextCommands::group),
-        new Entry("system", "Commands for other programs", DialStdioCommand::group),
-        new Entry("login", "Log in to a registry", LoginCommands::login),
-        new Entry("logout", "Log out from a registry", LoginCommands::logout),
-        new Entry("dev", "Run a whole cluster on this machine", () -> CommandTree.provided("dev")),
-        new Entry(
-            "chaos", "Inject faults and check the cluster", () -> CommandTree.provided("chaos")),
-        new Entry("dashboard", "Open the web page of the swarm", DashboardCommand::leaf),
-        new Entry("exec", "Run a command in a task, on any node", ExecCommand::leaf),
-        new Entry("cp", "Copy files to or from a task or a volume", CopyCommand::leaf),
-        new Entry("console", "Attach to a virtual machine's console", ExecCommand::console),
-        new Entry("logs", "Show what a service or task has printed", ServiceLogsCommand::leaf),
-        new Entry("stats", "Show what tasks use", StatsCommands::everyTask),
-        new Entry("top", "Show what nodes and services use", StatsCommands::cluster),
-        new Entry("usage", "Show what services and nodes have used", UsageCommand::command),
-        new Entry("capacity", "Show what services and nodes need", CapacityCommand::leaf),
-        new Entry("events", "Show what happens in the swarm", EventsCommand::leaf),
-        new Entry("audit", "Show who changed what", AuditCommand::leaf),
-        new Entry("info", "Show the state of the daemon and its swarm", InfoCommand::leaf),
-        new Entry("doctor", "Check the nodes and say what to do", DoctorCommand::leaf),
-        new Entry(
-            "support-bundle",
-            "Pack logs, metrics and state, without secrets",
-            SupportBundleCommand::leaf),
-        new Entry("version", "Show the versions of client and daemon", VersionCommand::leaf),
-        new Entry("completion", "Print a completion script for a shell", CompletionCommand::leaf),
-        new Entry("daemon", "Run the daemon of this node", () -> CommandTree.provided("daemon")),
-        new Entry("whoami", "Run the sample service", WhoamiCommand::leaf));
+        "A cluster manager: services on many nodes, kept running and reachable.", entries);
   }
 
-  /// The replacement for a command that only Docker has, or null.
-  static @Nullable String instead(String word) {
-    return switch (word) {
-      case "ps" -> "'skein service ps SERVICE' or 'skein node ps'";
-      case "run" -> "'skein service create', or a job: '--mode replicated-job'";
-      case "inspect" -> "'skein service inspect', 'skein node inspect' or 'skein task inspect'";
-      case "ls", "list" -> "'skein service ls' or 'skein node ls'";
-
-      case "scale", "create", "update", "rollback", "rm" -> "'skein service " + word + "'";
-
-      case "stop", "kill" -> "'skein service scale SERVICE=0' or 'skein service rm SERVICE'";
-      case "init", "join", "leave" -> "'skein swarm " + word + "'";
-      case "images" -> "'skein image ls'";
-      case "pull" -> "'skein image pull'";
-      case "rmi" -> "'skein image rm'";
-      case "up", "down" ->
-          "'skein dev " + word + "' for a local cluster, or 'skein stack " + word + "'";
-      case "compose", "deploy", "build" -> "'skein stack deploy'";
-      default -> null;
-    };
+  /// The top-level commands, as `skein --help` groups them.
+  public static List<Section> sections() {
+    return List.of(
+        new Section(
+            "Common commands",
+            new Entry("service", "Manage services", ServiceCommands::group),
+            new Entry("stack", "Deploy and manage Compose projects", StackCommands::group),
+            new Entry("node", "Manage the nodes of a swarm", NodeCommands::group),
+            new Entry("swarm", "Make, join and manage a swarm", SwarmCommands::group),
+            new Entry("logs", "Show what a service or task has printed", ServiceLogsCommand::leaf),
+            new Entry("exec", "Run a command in a task, on any node", ExecCommand::leaf),
+            new Entry("alert", "Show problems, and manage notifications", AlertCommands::group),
+            new Entry("dashboard", "Open the web page of the swarm", DashboardCommand::leaf)),
+        new Section(
+            "Set up a cluster",
+            new Entry("cluster", "Make a cluster of machines over ssh", ClusterCommands::group),
+            new Entry("daemon", "Run the daemon of this node", () -> CommandTree.provided("daemon")),
+            new Entry("context", "Manage names for daemons", ContextCommands::group)),
+        new Section(
+            "Manage resources",
+            new Entry("route", "Show routes and their certificates", RouteCommands::group),
+            new Entry("network", "Manage networks", NetworkCommands::group),
+            new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),
+            new Entry("secret", "Manage secrets", () -> ConfigCommands.SECRETS.group()),
+            new Entry("config", "Manage configs", () -> ConfigCommands.CONFIGS.group()),
+            new Entry("image", "Manage the images of this node", ImageCommands::group),
+            new Entry("task", "Inspect and migrate tasks", TaskInspectCommand::group),
+            new Entry("vm", "Export virtual machines", VmExportCommand::group),
+            new Entry("cp", "Copy files to or from a task or a volume", CopyCommand::leaf),
+            new Entry("console", "Attach to a virtual machine's console", ExecCommand::console)),
+        new Section(
+            "Watch and diagnose",
+            new Entry("doctor", "Check the nodes and say what to do", DoctorCommand::leaf),
+            new Entry("top", "Show what nodes and services use", StatsCommands::cluster),
+            new Entry("stats", "Show what tasks use", StatsCommands::everyTask),
+            new Entry("usage", "Show what services and nodes have used", UsageCommand::command),
+            new Entry("capacity", "Show what services and nodes need", CapacityCommand::leaf),
+            new Entry("events", "Show what happens in the swarm", EventsCommand::leaf),
+            new Entry("info", "Show the state of the daemon and its swarm", InfoCommand::leaf),
+            new Entry("support-bundle", "Pack logs, metrics and state, without secrets", SupportBundleCommand::leaf)),
+        new Section(
+            "Control access",
+            new Entry("user", "Manage users and their roles", UserCommands::group),
+            new Entry("token", "Manage the tokens of users", TokenCommands::group),
+            new Entry("audit", "Show who changed what", AuditCommand::leaf),
+            new Entry("login", "Log in to a registry", LoginCommands::login),
+            new Entry("logout", "Log out from a registry", LoginCommands::logout)),
+        new Section(
+            "Try and practise",
+            new Entry("dev", "Run a whole cluster on this machine", () -> CommandTree.provided("dev")),
+            new Entry("chaos", "Inject faults and check the cluster", () -> CommandTree.provided("chaos")),
+            new Entry("whoami", "Run the sample service", WhoamiCommand::leaf)),
+        new Section(
+            "Other commands",
+            new Entry("version", "Show the versions of client and daemon", VersionCommand::leaf),
+            new Entry("completion", "Print a completion script for a shell", CompletionCommand::leaf),
+            new Entry("system", "Commands for other programs", DialStdioCommand::group)));
   }
 
   private static Command provided(String name) {

@@ -24,8 +24,7 @@ final class ManPages {
     var help =
         switch (command) {
           case Leaf leaf -> Help.leaf(path, leaf);
-          case Group group ->
-              Help.group(path, group, path.size() == 1 ? Program.GLOBAL : List.of());
+          case Group group -> Program.help(path, group);
         };
     var page = String.join("-", path);
     Files.writeString(

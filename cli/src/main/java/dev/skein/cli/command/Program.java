@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 /// exit code.
 public final class Program {
   /// The options before the command.
-  static final List<Flag> GLOBAL =
+  public static final List<Flag> GLOBAL =
       List.of(
           Flag.string(
               "host",
@@ -103,15 +103,21 @@ public final class Program {
     context.useContext(global.text("context"));
   }
 
+  static String help(List<String> path, Group group) {
+    return path.size() == 1
+        ? Help.group(path, group, CommandTree.sections(), GLOBAL)
+        : Help.group(path, group);
+  }
+
   private int descend(Group group, List<String> words, List<String> path) throws IOException {
     String word = words.isEmpty() ? "--help" : words.getFirst();
     if (word.equals("--help") || word.equals("-h")) {
-      context.out().print(Help.group(path, group, path.size() == 1 ? GLOBAL : List.of()));
+      context.out().print(help(path, group));
       return ExitCode.SUCCESS;
     }
     Entry entry = find(group, word);
     if (entry == null) {
-      String instead = path.size() == 1 ? CommandTree.instead(word) : null;
+      String instead = CommandHints.instead(path, word);
       if (instead != null) {
         throw new UsageException("'" + word + "' is not a command. Use " + instead);
       }

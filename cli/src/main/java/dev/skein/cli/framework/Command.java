@@ -33,6 +33,13 @@ public sealed interface Command {
     }
   }
 
+  /// Commands that a help lists under one heading.
+  record Section(String heading, List<Entry> entries) {
+    public Section(String heading, Entry... entries) {
+      this(heading, List.of(entries));
+    }
+  }
+
   /// A group of commands.
   ///
   /// @param description one sentence for the group's help

@@ -3,6 +3,7 @@ package dev.skein.cli.framework;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.Command.Section;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine;
@@ -22,16 +23,30 @@ public final class Help {
     return "Usage:  " + (String.join(" ", path) + " " + leaf.usage()).strip();
   }
 
-  public static String group(List<String> path, Group group, List<Flag> flags) {
+  /// The help of a group without options, with its commands in one list.
+  public static String group(List<String> path, Group group) {
+    return group(path, group, List.of(new Section("Commands", group.entries())), List.of());
+  }
+
+  /// The help of a group whose commands are divided into `sections`.
+  public static String group(
+      List<String> path, Group group, List<Section> sections, List<Flag> flags) {
     StringBuilder out = new StringBuilder();
     out.append("Usage:  ").append(String.join(" ", path));
     out.append(flags.isEmpty() ? " COMMAND\n\n" : " [OPTIONS] COMMAND\n\n");
-    out.append(group.description()).append("\n\nCommands:\n");
-    List<String[]> rows = new ArrayList<>();
+    out.append(group.description()).append('\n');
+    int longest = 0;
     for (Entry entry : group.entries()) {
-      rows.add(new String[] {entry.name(), entry.summary()});
+      longest = Math.max(longest, entry.name().length());
     }
-    columns(rows, out);
+    for (Section section : sections) {
+      out.append('\n').append(section.heading()).append(":\n");
+      List<String[]> rows = new ArrayList<>();
+      for (Entry entry : section.entries()) {
+        rows.add(new String[] {entry.name(), entry.summary()});
+      }
+      columns(rows, longest, out);
+    }
     options(flags, out);
     if (!flags.isEmpty()) {
       out.append(
@@ -82,10 +97,11 @@ public final class Help {
           (flag.shorthand() == 0 ? "    " : "") + (flag.label() + " " + flag.type()).strip();
       rows.add(new String[] {label, description(flag)});
     }
-    columns(rows, out);
+    columns(rows, rows.stream().mapToInt(row -> row[0].length()).max().orElse(0), out);
   }
 
-  private static String description(Flag flag) {
+  /// An option's description, with its possible values and its default.
+  public static String description(Flag flag) {
     StringBuilder text = new StringBuilder(flag.description());
     if (!flag.choices().isEmpty()) {
       text.append(" (").append(String.join(", ", flag.choices())).append(')');
@@ -96,9 +112,8 @@ public final class Help {
     return text.toString();
   }
 
-  private static void columns(List<String[]> rows, StringBuilder out) {
-    int left =
-        Math.min(COLUMN_MAX, rows.stream().mapToInt(row -> row[0].length()).max().orElse(0)) + 2;
+  private static void columns(List<String[]> rows, int longest, StringBuilder out) {
+    int left = Math.min(COLUMN_MAX, longest) + 2;
     TextTable table =
         table(new Column(left, 2, Overflow.SPAN), new Column(WIDTH - left, 3, Overflow.WRAP));
     rows.forEach(table::addRowValues);

@@ -404,6 +404,38 @@ class ProgramTest {
     assertThat(skein.requestLines()).isEmpty();
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "problem ls, skein, skein alert ls",
+    "drain w1, skein, skein node update --availability drain NODE",
+    "backup, skein, skein volume backup",
+    "node drain w1, skein node, skein node update --availability drain NODE",
+    "node uncordon w1, skein node, skein node update --availability active NODE",
+    "cluster init, skein cluster, skein swarm init",
+    "service restart web, skein service, skein service update --force SERVICE",
+    "task logs web.1, skein task, skein logs",
+    "task ls, skein task, skein service ps SERVICE"
+  })
+  void aNearMissNamesTheRightCommandAndSendsNothing(String line, String group, String right) {
+    assertUsage("is not a command. Use '" + right + "'", group, words(line));
+    assertThat(skein.requestLines()).isEmpty();
+  }
+
+  @Test
+  void theHelpHasEveryCommandInOneShortGroupAndTheCommonOnesFirst() {
+    String help = skein.run("--help").out();
+    String[] groups =
+        help.substring(help.indexOf("Common commands:"), help.indexOf("Options:"))
+            .strip()
+            .split("\n\n", -1);
+    assertThat(groups)
+        .allSatisfy(group -> assertThat(group).matches("[A-Z][a-z ]+:(\n  [a-z].+){2,10}"));
+    assertThat(groups[0]).contains("\n  service ", "\n  stack ", "\n  node ", "\n  swarm ");
+    for (Command.Entry entry : CommandTree.root().entries()) {
+      assertThat(String.join("\n", groups)).containsOnlyOnce("\n  " + entry.name() + " ");
+    }
+  }
+
   private void assertUsage(String problem, String command, String... words) {
     Result result = skein.run(words);
     assertThat(result.code()).as(result.err()).isEqualTo(2);

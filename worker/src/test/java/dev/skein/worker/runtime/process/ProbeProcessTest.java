@@ -92,8 +92,15 @@ class ProbeProcessTest {
     try (var lab = new RuntimeLab(cgroups)) {
       lab.shell("task", "exec sleep 100");
       var pids = Files.createTempFile("skein-probe", ".pids");
-      var ran = exec(lab, LONG, "sh -c 'echo $$ >>%s; exec sleep 100' & echo done".formatted(pids));
-      assertThat(ran).isEqualTo(new CommandResult(0, false, "done"));
+      var script =
+          """
+          sh -c 'echo $$ >>%1$s; exec sleep 900' &
+          until [ -s %1$s ]; do sleep 0.01; done
+          echo done
+          """
+              .formatted(pids);
+      assertThat(exec(lab, LONG, script)).isEqualTo(new CommandResult(0, false, "done"));
+      assertThat(Files.readAllLines(pids)).hasSize(1);
       RuntimeLab.await(() -> alive(pids).isEmpty());
       Files.delete(pids);
     }

@@ -5,7 +5,7 @@ import java.util.Locale;
 /// Receives the values of one scrape, on the scraping thread.
 ///
 /// Nothing is registered: each part reports what exists now, so a series ends with its task, its
-/// service or its leadership. Labels are names and values in turn. `docs/guides/monitoring.md`
+/// service or its leadership. Labels are names and values in turn. `docs/reference/metrics.md`
 /// lists every metric.
 public interface Metrics {
   /// Reports a value that goes up and down, in seconds, bytes or pieces.

@@ -173,7 +173,7 @@ final class MonitoringStoryTest {
   }
 
   private static void everyMetricIsValidAndDocumented(List<TestNode> nodes) throws Exception {
-    var documented = names(Files.readString(DOCS.resolve("guides/monitoring.md")));
+    var documented = names(Files.readString(DOCS.resolve("reference/metrics.md")));
     assertThat(documented)
         .containsAll(names(Files.readString(RULES) + Files.readString(DASHBOARD)));
     documented.removeIf(ABSENT.asPredicate());

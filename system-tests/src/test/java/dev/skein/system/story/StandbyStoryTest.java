@@ -38,7 +38,11 @@ import org.junit.jupiter.api.io.TempDir;
 /// database appends its node's name and the time to a file. The tests are consecutive steps.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @NeedsRoot
-@ReleaseOnly(cheaper = "VolumeStoryTest#aMoveToTheStandbyKeepsEveryAcknowledgedRow")
+@ReleaseOnly(
+    cheaper = {
+      "VolumeStoryTest#postgresFailsOverToItsStandbyWhenItsNodeDies",
+      "VolumeStoryTest#aMoveToTheStandbyKeepsEveryAcknowledgedRow"
+    })
 final class StandbyStoryTest {
   private static final String VOLUME = "shop_data";
 

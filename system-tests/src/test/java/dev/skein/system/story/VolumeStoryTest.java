@@ -3,8 +3,10 @@ package dev.skein.system.story;
 import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.cli.dev.DevNode;
 import dev.skein.system.client.Docker;
 import dev.skein.system.client.PostgresWriter;
+import dev.skein.system.client.Standbys;
 import dev.skein.system.client.Tasks;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
@@ -415,5 +417,31 @@ final class VolumeStoryTest {
         .isEqualToIgnoringNewLines("before pg.1");
     cli.ok(words("volume discard before"));
     assertThat(cli.fails(words("volume revert pg"))).contains("pg has no checkpoint");
+  }
+
+  @Test
+  @Order(14)
+  void postgresFailsOverToItsStandbyWhenItsNodeDies() throws Exception {
+    // Only the worker can die without the quorum.
+    if (!Tasks.awaitRunning(manager, "pg", 1).getFirst().node().equals(worker.id())) {
+      Standbys.awaitCaughtUp(cli, "pg", "w1");
+      cli.ok(words("volume move pg --to w1"));
+    }
+    cli.ok(words("swarm update --dispatcher-heartbeat 2s"));
+    try (var writer = PostgresWriter.start(sockets())) {
+      var copied = writer.awaitMore();
+      Standbys.awaitCaughtUp(cli, "pg", "m1");
+      cli.ok(words("service update -d --standby-failover --standby-failover-after 1s pg"));
+
+      worker.killAll();
+      var containers =
+          CLUSTER.sandbox().containerd("w1").shims().stream().flatMap(ProcessHandle::descendants);
+      DevNode.signal("KILL", containers.map(ProcessHandle::pid).toList());
+
+      awaitOutput("service ps pg --format '{{.Node}} {{.CurrentState}}'", "m1 Running");
+      writer.awaitMore();
+      assertThat(writer.missing(copied)).isEmpty();
+    }
+    awaitOutput("alert ls", "failed-over/");
   }
 }

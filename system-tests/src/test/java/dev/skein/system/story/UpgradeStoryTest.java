@@ -19,6 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
@@ -27,7 +28,8 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /// A cluster that an earlier build founded moves to this one. `system-tests/upgrade` makes the
-/// earlier build and runs this test.
+/// earlier build and runs this test. A volume takes part as far as the earlier build has volumes,
+/// moves and standbys.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @EnabledIfEnvironmentVariable(
     named = "SKEIN_EARLIER",
@@ -35,7 +37,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
     disabledReason = "runs in system-tests/upgrade")
 @ReleaseOnly(cheaper = {"FeatureLevelPlannerTest", "ReleasedDataStoryTest"})
 final class UpgradeStoryTest {
-  @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(4);
+  @RegisterExtension static final TestCluster CLUSTER = TestCluster.outsiders(4).withContainers();
 
   private static final Duration SOON = Duration.ofMinutes(2);
   private static final String SERVICE = "upgrade-idle";
@@ -50,6 +52,9 @@ final class UpgradeStoryTest {
       ("service update -d --publish-add target=80,app=http " + SERVICE).split(" ");
 
   private static int foundedAt;
+
+  /// Null until the cluster's level has volumes.
+  private static @Nullable Ledger ledger;
 
   private final Path earlier = Path.of(System.getenv("SKEIN_EARLIER"));
   private final Path current = Launcher.script();
@@ -74,6 +79,16 @@ final class UpgradeStoryTest {
         .cli()
         .ok("service", "create", "--name", SERVICE, "--replicas", "4", "--process", "sleep", "1d");
     foundedAt = level();
+    if (foundedAt >= Feature.FEATURE_CONTAINERS_VALUE) {
+      ledger = Ledger.start(first, worker, first, CLUSTER.image());
+      if (hadStandbys()) {
+        ledger.addStandby();
+      }
+    }
+  }
+
+  private static boolean hadStandbys() {
+    return foundedAt >= Feature.FEATURE_PROJECTS_VALUE;
   }
 
   @Test
@@ -88,8 +103,37 @@ final class UpgradeStoryTest {
 
   @Test
   @Order(3)
-  void aNewFeatureIsRefusedUntilAllManagersHaveIt() throws Exception {
+  void aVolumeMovesBothWaysBetweenAnOldAndANewNode() throws Exception {
     roll(current, first);
+    if (ledger != null && foundedAt >= Feature.FEATURE_MACHINES_VALUE) {
+      moveForthAndBackUnderBothLeaders(ledger);
+      if (hadStandbys()) {
+        // Those moves took the standby. Without a standby, a move copies with rsync.
+        ledger.removeStandby();
+        moveForthAndBackUnderBothLeaders(ledger);
+        ledger.addStandby();
+      }
+    }
+  }
+
+  private void moveForthAndBackUnderBothLeaders(Ledger moving) throws Exception {
+    for (var leader : List.of(last, first)) {
+      handOverTo(leader);
+      moving.requireGoesOn();
+      moving.move();
+      moving.move();
+    }
+  }
+
+  private void handOverTo(TestNode leader) throws Exception {
+    // An earlier release does not repeat a hand-over that has lost its election.
+    Await.soon("the leader changes", () -> first.cli().ok("node", "lead", leader.name()));
+    CLUSTER.awaitReady(4, 3);
+  }
+
+  @Test
+  @Order(4)
+  void aNewFeatureIsRefusedUntilAllManagersHaveIt() throws Exception {
     var passphrase =
         Files.writeString(first.directory().resolve("passphrase"), "correct horse battery");
     String[] secret = {"secret", "create", "newest", passphrase.toString()};
@@ -97,10 +141,10 @@ final class UpgradeStoryTest {
     if (hasSecrets) {
       first.cli().ok(secret);
     }
-    if (foundedAt < FeatureLevels.PROGRAM) {
+    // Later levels have no setting that a user could ask for too early.
+    if (foundedAt < Feature.FEATURE_PROJECTS_VALUE) {
       for (var leader : List.of(last, first)) {
-        // An earlier release does not repeat a hand-over that has lost its election.
-        Await.soon("the leader changes", () -> first.cli().ok("node", "lead", leader.name()));
+        handOverTo(leader);
         Await.soon(
             "the leader has stored the level of n1",
             () ->
@@ -111,6 +155,7 @@ final class UpgradeStoryTest {
         }
       }
     }
+    assertThat(level()).isEqualTo(foundedAt);
     roll(current, second, last, worker);
     Await.soon("this build's level", () -> assertThat(level()).isEqualTo(FeatureLevels.PROGRAM));
     if (!hasSecrets) {
@@ -132,9 +177,19 @@ final class UpgradeStoryTest {
   }
 
   @Test
-  @Order(4)
+  @Order(5)
+  void theUpgradedClusterMovesTheVolumeToItsStandby() throws Exception {
+    if (ledger == null) {
+      ledger = Ledger.start(first, worker, first, CLUSTER.image());
+    }
+    ledger.addStandby();
+    ledger.move();
+  }
+
+  @Test
+  @Order(6)
   void aManagerBelowTheClustersLevelStopsAndKeepsItsState() throws Exception {
-    assumeTrue(foundedAt < FeatureLevels.PROGRAM, "both builds have the same feature level");
+    assumeTrue(foundedAt < FeatureLevels.PROGRAM, "the earlier build has the same feature level");
     assumeTrue(foundedAt > Feature.FEATURE_BASE_VALUE, "the earlier build predates feature levels");
     last.kill();
     last.useProgram(earlier);
@@ -155,6 +210,9 @@ final class UpgradeStoryTest {
         restart(node, program);
         CLUSTER.awaitReady(4, 3);
         writers.awaitMore(20, SOON);
+        if (ledger != null) {
+          ledger.requireGoesOn();
+        }
       }
       writers.stop();
       for (var manager : managers) {

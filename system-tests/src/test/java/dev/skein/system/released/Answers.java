@@ -97,9 +97,10 @@ public final class Answers {
     for (var route : REPORTS) {
       client.find(route).ifPresent(json -> JsonEntries.types(route, json).forEach(entries::add));
     }
-    // The warnings and the runtimes depend on the machine.
-    entries.removeIf(
-        entry -> entry.startsWith("/info.Warnings[]") || entry.startsWith("/info.Runtimes."));
+    // The warnings, the runtimes and containerd's images depend on the machine.
+    for (var start : List.of("/info.Warnings[]", "/info.Runtimes.", "/system/df.Images[]")) {
+      entries.removeIf(entry -> entry.startsWith(start));
+    }
     return entries;
   }
 

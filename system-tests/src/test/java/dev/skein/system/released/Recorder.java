@@ -8,11 +8,15 @@ import dev.skein.node.swarm.TaskLeftovers;
 import dev.skein.state.SnapshotCodec;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
+import dev.skein.testcluster.Command;
+import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.TreeSet;
 
 /// The steps of `system-tests/record-release` and `system-tests/replay` that need Java.
@@ -21,10 +25,19 @@ public final class Recorder {
 
   /// `record WORK` notes what the swarm in that directory answers and stores, and kills it. `clean
   /// WORK` removes what the swarm has left on the machine, and `purge DATA` does that for one node.
+  /// `sandbox WORK` starts a containerd for each node, and writes the variables that lead to it.
   public static void main(String[] arguments) throws Exception {
     var work = Path.of(arguments[1]);
     if (arguments[0].equals("purge")) {
       TaskLeftovers.remove(work);
+      return;
+    }
+    if (arguments[0].equals("sandbox")) {
+      var sandbox = Sandbox.create(work.resolve("sandbox"));
+      for (var node : List.of("m1", "w1")) {
+        var variables = sandbox.add(node, List.of()).entrySet().stream().map(Object::toString);
+        write(work.resolve(node + "/environment"), variables.toList());
+      }
       return;
     }
     var manager = new DevNode("m1", "", work.resolve("m1"));
@@ -38,31 +51,56 @@ public final class Recorder {
       kill(node);
       TaskLeftovers.remove(node.data());
     }
+    Sandbox.remove(work.resolve("sandbox"));
   }
 
   private static void record(DevNode manager, Path work) throws Exception {
     var out = work.resolve("out");
-    var backup = new Release(out).backup();
     try (var client = manager.client()) {
-      var digest = client.object("/skein/v1/state").get("Digest").getAsString();
       var answers = new Answers(client);
       var log = new Cli(manager.host()).ok("service", "logs", "--raw", "reader");
-      write(work.resolve("answered.txt"), answers.objects());
       write(out.resolve("reports.txt"), answers.reports());
       write(out.resolve("task-variables.txt"), Answers.taskVariables(log));
       var hasMetrics = new Release(out).surface("routes.txt").contains("GET /metrics");
       write(out.resolve("metrics.txt"), hasMetrics ? answers.metrics() : List.of());
-      // A daemon that ends in order might fold its log into a snapshot.
-      kill(manager);
-      // The digest proves that this build has read exactly what the release had in memory.
-      var stored = StoredObjects.ofManager(manager.data());
-      assertThat(SnapshotCodec.digest(stored)).as("the stored state").isEqualTo(digest);
-      if (Files.exists(backup)) {
-        assertThat(SnapshotCodec.digest(StoredObjects.ofBackup(backup)))
-            .as("the backup")
-            .isEqualTo(digest);
+    }
+    // The leader also writes by itself, for example its list of problems.
+    var digest =
+        Await.value("the state rests", Await.SOON, () -> Optional.of(recordObjects(manager, work)));
+    // A daemon that ends in order might fold its log into a snapshot.
+    kill(manager);
+    // The digest proves that this build has read exactly what the release had in memory.
+    var stored = StoredObjects.ofManager(manager.data());
+    assertThat(SnapshotCodec.digest(stored)).as("the stored state").isEqualTo(digest);
+    var backup = new Release(out).backup();
+    if (Files.exists(backup)) {
+      assertThat(SnapshotCodec.digest(StoredObjects.ofBackup(backup)))
+          .as("the backup")
+          .isEqualTo(digest);
+    }
+    write(work.resolve("stored.txt"), StoredObjects.entries(stored));
+  }
+
+  /// Writes the backup and the API's objects, and returns the state's digest. Fails if the state
+  /// has changed meanwhile.
+  private static String recordObjects(DevNode manager, Path work) throws Exception {
+    var release = new Release(work.resolve("out"));
+    try (var client = manager.client()) {
+      var digest = client.object("/skein/v1/state").get("Digest");
+      if (release.hasCommand("swarm backup")) {
+        Files.deleteIfExists(release.backup());
+        var backup =
+            Cli.words(
+                "? -H ? swarm backup --passphrase-file ? ?",
+                work + "/program/skein",
+                manager.host(),
+                work + "/passphrase",
+                release.backup().toString());
+        Command.run(List.of(backup), Map.of("SKEIN_NO_BUILD", "1")).ok();
       }
-      write(work.resolve("stored.txt"), StoredObjects.entries(stored));
+      write(work.resolve("answered.txt"), new Answers(client).objects());
+      assertThat(client.object("/skein/v1/state").get("Digest")).isEqualTo(digest);
+      return digest.getAsString();
     }
   }
 

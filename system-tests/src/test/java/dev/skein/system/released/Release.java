@@ -30,6 +30,20 @@ public record Release(Path directory) {
     return all().stream().filter(release -> Files.exists(release.backup())).toList();
   }
 
+  public static List<Release> withStandby() throws IOException {
+    var releases = new ArrayList<Release>();
+    for (var release : all()) {
+      if (release.hasCommand("volume failover")) {
+        releases.add(release);
+      }
+    }
+    return releases;
+  }
+
+  public boolean hasCommand(String words) throws IOException {
+    return surface("commands.txt").stream().anyMatch(it -> it.startsWith("skein " + words + ","));
+  }
+
   public Path backup() {
     return directory.resolve("swarm.backup");
   }

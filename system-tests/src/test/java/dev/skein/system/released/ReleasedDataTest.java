@@ -2,9 +2,13 @@ package dev.skein.system.released;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.proto.v1.StandbyRound;
+import dev.skein.proto.v1.VolumeCheckpoint;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.system.docs.Checkout;
+import dev.skein.worker.volume.standby.StandbyCopy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -43,6 +47,32 @@ final class ReleasedDataTest {
   @MethodSource("dev.skein.system.released.Release#withBackup")
   void aBackupGivesEveryStoredField(Release release) throws Exception {
     requireStored(release, StoredObjects.ofBackup(release.backup()));
+  }
+
+  @ParameterizedTest
+  @MethodSource("dev.skein.system.released.Release#withStandby")
+  void aStandbyHasTheStoredRoundWithEveryFile(Release release, @TempDir Path node)
+      throws Exception {
+    release.unpack("m1", node);
+    var job = VolumeStandbys.all(StoredObjects.ofManager(node.resolve("data"))).getFirst();
+
+    var copy = new StandbyCopy(node.resolve("data/volumes/.standby").resolve(job.getId()));
+
+    assertThat(copy.round()).returns(job.getRound().getNumber(), StandbyRound::getNumber);
+    RecordedVolume.requireWhole(copy.volumes().resolve("orders"), RecordedVolume.IN_STANDBY);
+  }
+
+  @ParameterizedTest
+  @MethodSource("dev.skein.system.released.Release#withStandby")
+  void aCheckpointHasEveryFileOfItsInstant(Release release, @TempDir Path node) throws Exception {
+    release.unpack("w1", node);
+
+    var store = RecordedVolume.checkpoints(node.resolve("data"));
+
+    assertThat(store.list()).extracting(VolumeCheckpoint::getName).containsExactly("recorded");
+    try (var open = store.open(store.list().getFirst().getId())) {
+      RecordedVolume.requireWhole(open.directory().resolve("orders"), RecordedVolume.IN_CHECKPOINT);
+    }
   }
 
   private static void requireStored(Release release, ClusterState state) throws Exception {

@@ -3,23 +3,29 @@ package dev.skein.system.story;
 import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.net.httpserver.HttpServer;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.system.client.Http;
 import dev.skein.system.client.Tasks;
 import dev.skein.system.released.Answers;
+import dev.skein.system.released.RecordedVolume;
 import dev.skein.system.released.Release;
 import dev.skein.testcluster.Await;
+import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
 import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -43,6 +49,7 @@ final class ReleasedDataStoryTest {
 
   private static final String WORKER = "127.98.0.2";
   private static final int WEB_PORT = 18623;
+  private static final int CHANNEL_PORT = 18629;
 
   /// The fields that a restart or the passing of time may change. `ReleasedDataTest` compares them.
   private static final Pattern VOLATILE =
@@ -66,6 +73,11 @@ final class ReleasedDataStoryTest {
       Pattern.compile(
           "cluster/\\w+\\.JoinTokens|node/|volume/|task/(web|reader|everywhere|failing)/"
               + "|token/\\w+\\.(Version|UpdatedAt)");
+
+  /// A standby's node pulls the image, and these fields then describe the copy in its containerd,
+  /// which is not recorded.
+  private static final Pattern PULLED =
+      Pattern.compile("image/[\\w:]+\\.(Created|Size|VirtualSize)");
 
   private static @Nullable ServerSocket addresses;
 
@@ -103,6 +115,7 @@ final class ReleasedDataStoryTest {
     var worker = node(release + "-w1", "w1");
     release.unpack("m1", manager.directory());
     release.unpack("w1", worker.directory());
+    RecordedVolume.postponeExpiry(worker.data());
     start(manager, worker);
     var recorded = release.objects("answered.txt");
 
@@ -126,6 +139,63 @@ final class ReleasedDataStoryTest {
             "all metrics", () -> release.requireKept("metrics.txt", metrics, answers.metrics()));
       }
     }
+    if (release.hasCommand("alert channel add")) {
+      requireChannelSends(manager);
+    }
+    if (ROOT && Release.withStandby().contains(release)) {
+      requireStandbyAndCheckpointWork(manager, worker);
+    }
+  }
+
+  /// The API never shows a channel's whole URL, so only a message proves that it was kept.
+  private static void requireChannelSends(TestNode manager) throws IOException {
+    var paths = new ConcurrentLinkedQueue<String>();
+    var receiver = HttpServer.create(new InetSocketAddress(MANAGER, CHANNEL_PORT), 0);
+    receiver.createContext(
+        "/",
+        exchange -> {
+          try (exchange) {
+            paths.add(exchange.getRequestURI().getPath());
+            exchange.sendResponseHeaders(204, -1);
+          }
+        });
+    receiver.start();
+    try {
+      manager.cli().ok(words("alert test phone"));
+      assertThat(paths).containsOnly("/recorded");
+    } finally {
+      receiver.stop(0);
+    }
+  }
+
+  private static void requireStandbyAndCheckpointWork(TestNode manager, TestNode worker)
+      throws IOException {
+    var owned = worker.data().resolve("volumes/orders");
+    Files.writeString(owned.resolve("_data/entries"), "today\n", StandardOpenOption.APPEND);
+
+    manager.cli().ok(words("volume move orders --to m1"));
+    RecordedVolume.requireWhole(
+        manager.data().resolve("volumes/orders"), RecordedVolume.IN_STANDBY + "today\n");
+
+    manager.cli().ok(words("volume recover recorded earlier"));
+    RecordedVolume.requireWhole(owned.resolveSibling("earlier"), RecordedVolume.IN_CHECKPOINT);
+  }
+
+  @ParameterizedTest
+  @MethodSource("dev.skein.system.released.Release#withStandby")
+  @NeedsRoot
+  @ReleaseOnly(cheaper = "ReleasedDataTest#aStandbyHasTheStoredRoundWithEveryFile")
+  void aStandbyTakesOverFromAnOwnerThatNeverReturns(Release release) throws Exception {
+    var manager = node(release + "-alone", "m1");
+    release.unpack("m1", manager.directory());
+    start(manager);
+    awaitNewTasks(manager, "reader", 1, release.objects("answered.txt"));
+
+    manager.cli().ok(words("node rm --force w1"));
+    manager.cli().ok(words("volume failover --force orders"));
+
+    RecordedVolume.requireWhole(
+        manager.data().resolve("volumes/orders"), RecordedVolume.IN_STANDBY);
   }
 
   @ParameterizedTest
@@ -171,9 +241,9 @@ final class ReleasedDataStoryTest {
 
   private static void requireObjects(Release release, TestNode manager, List<String> recorded)
       throws IOException {
+    var kept = Release.withStandby().contains(release) ? without(PULLED, recorded) : recorded;
     try (var client = manager.client()) {
-      release.requireKept(
-          "the objects", without(VOLATILE, recorded), new Answers(client).objects());
+      release.requireKept("the objects", without(VOLATILE, kept), new Answers(client).objects());
     }
   }
 

@@ -1,5 +1,6 @@
 package dev.skein.cli.client;
 
+import dev.skein.model.code.ReleasedSentences;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.Set;
@@ -7,12 +8,19 @@ import java.util.Set;
 /// The daemon answered with an error.
 public final class ApiException extends IOException {
   private final int status;
+  private final String unknownField;
 
   /// @param status HTTP status code, 400 and up
   /// @param message the daemon's message
   public ApiException(int status, String message) {
+    this(status, message, "");
+  }
+
+  /// @param unknownField the field that the answer names beside the code `unknown-field`, or ""
+  ApiException(int status, String message, String unknownField) {
     super(message);
     this.status = status;
+    this.unknownField = unknownField;
   }
 
   /// The answer's HTTP status code.
@@ -23,6 +31,13 @@ public final class ApiException extends IOException {
   /// Whether the object has changed since the version that the request names.
   public boolean isOutOfSequence() {
     return String.valueOf(getMessage()).contains("update out of sequence");
+  }
+
+  /// Returns whether the daemon is too old to know this field of the request's JSON.
+  public boolean isUnknownField(String path) {
+    return unknownField.isEmpty()
+        ? ReleasedSentences.refusesField(String.valueOf(getMessage()), path)
+        : unknownField.equals(path);
   }
 
   /// Returns whether the daemon is too old to have the request's route.

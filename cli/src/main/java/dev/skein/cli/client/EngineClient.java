@@ -435,11 +435,15 @@ public final class EngineClient implements Closeable, TypedClient {
       close();
     }
     String message = text.strip();
+    String unknownField = "";
     try {
       JsonElement parsed = Json.parse(text);
       String given = Json.text(parsed, "message");
       if (!given.isEmpty()) {
         message = given;
+      }
+      if (Json.text(parsed, "code").equals("unknown-field")) {
+        unknownField = Json.text(parsed, "field");
       }
     } catch (Json.SyntaxException e) {
       // A proxy may answer without JSON: show its text as it is.
@@ -448,7 +452,7 @@ public final class EngineClient implements Closeable, TypedClient {
       message = connector.explainUnauthorized(message);
     }
     return new ApiException(
-        response.status(), message.isEmpty() ? "HTTP status " + response.status() : message);
+        response.status(), message.isEmpty() ? "HTTP status " + response.status() : message, unknownField);
   }
 
   private static String readText(HttpConnection.Response response) throws IOException {

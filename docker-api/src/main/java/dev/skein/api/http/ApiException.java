@@ -2,6 +2,7 @@ package dev.skein.api.http;
 
 import java.util.Map;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /// An error answer: an HTTP status and a message for the user. The message names the problem, the
 /// offending value and the remedy, and holds no secrets.
@@ -9,6 +10,7 @@ public final class ApiException extends RuntimeException {
   private final int httpStatus;
   private final String message;
   private final transient Map<String, String> headers;
+  private final @Nullable String unknownField;
 
   /// @param httpStatus 400-599
   public ApiException(int httpStatus, String message) {
@@ -17,6 +19,11 @@ public final class ApiException extends RuntimeException {
 
   /// @param headers of the answer
   public ApiException(int httpStatus, String message, Map<String, String> headers) {
+    this(httpStatus, message, headers, null);
+  }
+
+  private ApiException(
+      int httpStatus, String message, Map<String, String> headers, @Nullable String unknownField) {
     // No stack trace: this is an answer, not a fault.
     super(message, null, false, false);
     if (httpStatus < 400 || httpStatus > 599) {
@@ -25,6 +32,12 @@ public final class ApiException extends RuntimeException {
     this.httpStatus = httpStatus;
     this.message = message;
     this.headers = headers;
+    this.unknownField = unknownField;
+  }
+
+  /// The path of the field that [#ofUnknownField] refuses; null for other errors.
+  @Nullable String unknownField() {
+    return unknownField;
   }
 
   public Map<String, String> headers() {
@@ -44,6 +57,12 @@ public final class ApiException extends RuntimeException {
   /// 400: the request is invalid.
   public static ApiException badRequest(String message) {
     return new ApiException(400, message);
+  }
+
+  /// 400: the request's body has a field that this daemon does not know.
+  public static ApiException ofUnknownField(String path) {
+    var message = "unknown field " + path + ": leave it out or check its spelling";
+    return new ApiException(400, message, Map.of(), path);
   }
 
   /// Returns what `parser` reads from a request. Its [IllegalArgumentException] becomes a 400.

@@ -1,5 +1,6 @@
 package dev.skein.api.http;
 
+import com.google.gson.JsonObject;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
@@ -20,6 +21,7 @@ public final class ErrorResponses {
   public static Response answer(Throwable failure, boolean change) {
     return switch (failure) {
       case ApiException e when !e.headers().isEmpty() -> withHeaders(e);
+      case ApiException e when e.unknownField() != null -> withUnknownField(e);
       case ApiException e -> Response.error(e.httpStatus(), e.getMessage());
       case StatusException e -> answer(e.getStatus(), change);
       case StatusRuntimeException e -> answer(e.getStatus(), change);
@@ -29,6 +31,15 @@ public final class ErrorResponses {
         yield Response.error(500, "internal error, see the daemon's log: " + failure);
       }
     };
+  }
+
+  /// The body is an `ApiError` of `api.proto`.
+  private static Response withUnknownField(ApiException e) {
+    var body = new JsonObject();
+    body.addProperty("message", e.getMessage());
+    body.addProperty("code", "unknown-field");
+    body.addProperty("field", e.unknownField());
+    return new Response.Json(e.httpStatus(), body);
   }
 
   private static Response withHeaders(ApiException e) {

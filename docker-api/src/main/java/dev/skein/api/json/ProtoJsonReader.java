@@ -81,7 +81,7 @@ record ProtoJsonReader(boolean ignoresUnknown, boolean isAnswer) {
       throw badRequest(path + " is not supported: leave it out (got " + shown(value) + ")");
     }
     if (!ignoresUnknown) {
-      throw badRequest("unknown field " + path + ": leave it out or check its spelling");
+      throw ApiException.ofUnknownField(path);
     }
   }
 

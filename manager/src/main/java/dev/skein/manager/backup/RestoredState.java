@@ -232,6 +232,7 @@ public final class RestoredState {
           .clearRestartUntil()
           .setState(NodeState.NODE_STATE_UNKNOWN)
           .setMessage("not heard of since the restore")
+          .clearMessageCode()
           .setSince(restoration.getRestoredAt());
     }
     return worker.build();

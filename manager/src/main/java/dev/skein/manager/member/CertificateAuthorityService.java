@@ -14,6 +14,7 @@ import dev.skein.manager.session.dispatch.ReportedAddress;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.tunnel.admission.TunnelRules;
 import dev.skein.model.cluster.RootCertificates;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.Cluster;
@@ -32,6 +33,7 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import io.grpc.Channel;
+import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.stub.MetadataUtils;
@@ -49,9 +51,9 @@ public final class CertificateAuthorityService
   /// state.
   public static final int NODES_MAX = 10_000;
 
-  /// The refusal of a manager that has heard from no leader since its start.
-  public static final String NO_STATE =
-      "this manager does not know the swarm's state yet; try again";
+  /// A trailer that marks the refusal of a manager that has heard from no leader since its start.
+  public static final Metadata.Key<String> NO_STATE =
+      Metadata.Key.of("skein-no-state", Metadata.ASCII_STRING_MARSHALLER);
 
   private static final int ATTEMPTS_MAX = 10;
 
@@ -289,7 +291,9 @@ public final class CertificateAuthorityService
   private static Cluster cluster(ClusterState state) throws StatusException {
     var cluster = state.cluster();
     if (cluster == null) {
-      throw Status.UNAVAILABLE.withDescription(NO_STATE).asException();
+      var trailers = new Metadata();
+      trailers.put(NO_STATE, "1");
+      throw Status.UNAVAILABLE.withDescription(ReleasedSentences.NO_STATE).asException(trailers);
     }
     return cluster;
   }

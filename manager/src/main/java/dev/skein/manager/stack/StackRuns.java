@@ -271,7 +271,7 @@ final class StackRuns {
         scope.redacted(new WaitReasons(scope.state()).explained(ExecTarget.ofRun(scope, id)));
     var status = task.getStatus().toBuilder();
     if (!TaskStates.isTerminal(status.getState()) && SlotHistory.isLost(task, scope.state())) {
-      status.setState(TaskState.TASK_STATE_ORPHANED).setErr("its node is down");
+      status.setState(TaskState.TASK_STATE_ORPHANED).setErr("its node is down").clearErrCode();
     }
     return RunStatus.newBuilder()
         .setId(run.getId())

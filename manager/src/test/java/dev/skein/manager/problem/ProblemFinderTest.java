@@ -15,7 +15,7 @@ import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.task.TaskStates;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.Feature;
@@ -134,7 +134,7 @@ final class ProblemFinderTest {
   @EnumSource(names = {"TASK_STATE_STARTING", "TASK_STATE_RUNNING"})
   void aHealthCheckThatCannotRunIsAProblemAtOnce(TaskState state) {
     world.create(replicated("erp", 1)).workExcept(_ -> true);
-    world.report(world.slot("erp", 1), state, TaskStates.UNCHECKED + "allow it");
+    world.report(world.slot("erp", 1), state, ReleasedSentences.UNCHECKED + "allow it");
 
     assertThat(ids()).containsExactly("replicas-failing/erp");
     assertThat(problems().getFirst().getCause()).endsWith("the health check can't run: allow it.");

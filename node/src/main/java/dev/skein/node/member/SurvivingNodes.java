@@ -5,6 +5,7 @@ import dev.skein.common.file.DurableFile;
 import dev.skein.manager.backup.BackupDirectory;
 import dev.skein.manager.member.CertificateAuthorityService;
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.identity.CertificateEnrolment;
@@ -71,14 +72,16 @@ public final class SurvivingNodes {
 
   /// A refusal is an answer too: a leader does not know the caller, and a manager without a quorum
   /// may know no state.
-  private static boolean isAnswered(Future<?> call) throws InterruptedException {
+  static boolean isAnswered(Future<?> call) throws InterruptedException {
     try {
       call.get();
       return true;
     } catch (ExecutionException e) {
       var status = Status.fromThrowable(e);
+      var trailers = Status.trailersFromThrowable(e);
       return status.getCode() == Status.Code.PERMISSION_DENIED
-          || CertificateAuthorityService.NO_STATE.equals(status.getDescription());
+          || (trailers != null && trailers.containsKey(CertificateAuthorityService.NO_STATE))
+          || ReleasedSentences.lacksState(status.getDescription());
     }
   }
 

@@ -1,18 +1,14 @@
 package dev.skein.model.node;
 
+import dev.skein.model.code.MessageCodes;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeCode;
 import dev.skein.proto.v1.NodeState;
 
 /// Tests a node's state, which the leader observes, and its availability, which users set.
 public final class NodeStates {
-  /// How the status message of a node begins whose daemon has announced a restart.
-  public static final String RESTART_MESSAGE = "the daemon restarts";
-
-  /// The status message of a node that is down after an orderly shutdown.
-  public static final String SHUTDOWN_MESSAGE = "the machine was shut down";
-
   private NodeStates() {}
 
   public static boolean isReady(Node node) {
@@ -32,7 +28,7 @@ public final class NodeStates {
   }
 
   public static boolean wasShutDown(Node node) {
-    return isDown(node) && node.getStatus().getMessage().equals(SHUTDOWN_MESSAGE);
+    return isDown(node) && MessageCodes.of(node.getStatus()) == NodeCode.NODE_CODE_SHUT_DOWN;
   }
 
   /// Whether the node's daemon has announced a restart, and the leader still waits for it.
@@ -41,10 +37,10 @@ public final class NodeStates {
         && node.getStatus().getState() == NodeState.NODE_STATE_DISCONNECTED;
   }
 
-  /// Whether the node is down, or its daemon has said that it stops. While a manager is older, only
-  /// the message tells of that.
+  /// Whether the node is down, or its daemon has said that it stops. Unlike [#isRestarting], this
+  /// works at every feature level.
   public static boolean isDownOrStopped(Node node) {
-    return isDown(node) || node.getStatus().getMessage().startsWith(RESTART_MESSAGE);
+    return isDown(node) || MessageCodes.of(node.getStatus()) == NodeCode.NODE_CODE_RESTARTING;
   }
 
   /// The address from which the leader sees the node. Behind NAT, that is not the advertised one.

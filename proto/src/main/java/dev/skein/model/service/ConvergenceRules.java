@@ -7,6 +7,7 @@ import static dev.skein.proto.v1.ConvergenceState.CONVERGENCE_STATE_PROGRESSING;
 import static dev.skein.proto.v1.ConvergenceState.CONVERGENCE_STATE_VERIFYING;
 
 import dev.skein.common.time.Times;
+import dev.skein.model.code.MessageCodes;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.ExplainServiceResponse;
@@ -14,6 +15,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.SlotExplanation;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateCode;
 import dev.skein.proto.v1.UpdateState;
 import java.time.Duration;
 
@@ -34,9 +36,6 @@ public record ConvergenceRules(
 
   /// Maximum slots in an answer; the rest are only counted.
   public static final int SLOTS_MAX = 20;
-
-  /// The cause in the status of a rollback that a user has asked for.
-  public static final String MANUAL_ROLLBACK = "manually requested rollback";
 
   /// The default monitoring period of process services, which start at once or not at all.
   private static final Duration MONITOR_PROCESS = Duration.ofSeconds(1);
@@ -87,7 +86,7 @@ public record ConvergenceRules(
     var update = service.getUpdateStatus();
     return update.getState() == UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED
             && !request.getRollback()
-            && (request.hasObserved() || !update.getMessage().endsWith(MANUAL_ROLLBACK))
+            && (request.hasObserved() || MessageCodes.of(update) != UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK)
             && !service.hasPreviousSpec()
         ? failed("service rolled back: " + update.getMessage())
         : end(CONVERGENCE_STATE_CONVERGED, "");

@@ -5,9 +5,6 @@ import dev.skein.proto.v1.TaskState;
 
 /// The order of task states. Tasks only move forward.
 public final class TaskStates {
-  /// Begins the error of a task whose health check can't run.
-  public static final String UNCHECKED = "the health check can't run: ";
-
   private TaskStates() {}
 
   /// Whether the state is final.
@@ -51,18 +48,6 @@ public final class TaskStates {
   /// The desired state that the task's node is told.
   public static TaskState toldDesired(Task task) {
     return standsBy(task) ? TaskState.TASK_STATE_RUNNING : task.getDesiredState();
-  }
-
-  /// Whether a task's error says that its health check can't run until the user changes something.
-  public static boolean tellsOfNoCheck(String text) {
-    return text.startsWith(UNCHECKED);
-  }
-
-  /// Whether a task's error or warning says that the kernel killed a process for lack of memory.
-  /// Nodes of all releases use these words.
-  public static boolean tellsOfMemoryKill(String text) {
-    return text.contains("the kernel killed a process of the task: out of memory")
-        || (text.startsWith("task: non-zero exit") && text.endsWith("), out of memory"));
   }
 
   public static boolean isBefore(TaskState a, TaskState b) {

@@ -18,7 +18,6 @@ import dev.skein.proto.v1.Restarting;
 import dev.skein.proto.v1.RoutingApplied;
 import dev.skein.proto.v1.SessionAccepted;
 import dev.skein.proto.v1.TaskState;
-import dev.skein.proto.v1.TaskStatusUpdate;
 import dev.skein.worker.agent.mesh.MeshView;
 import dev.skein.worker.agent.task.TaskEffect;
 import dev.skein.worker.agent.task.TaskEvent;
@@ -116,7 +115,7 @@ public final class AgentCore {
             .setShutdown(leaving != null && leaving.getShutdown());
     for (var task : tasks.values()) {
       if (!task.gone()) {
-        hello.addTasks(TaskStatusUpdate.newBuilder().setTaskId(task.id()).setStatus(task.status()));
+        hello.addTasks(StatusReports.update(task.id(), task.status()));
       }
     }
     return hello.build();
@@ -348,6 +347,7 @@ public final class AgentCore {
           assigned.getTask().getStatus().toBuilder()
               .setState(TaskState.TASK_STATE_REJECTED)
               .setErr("the node already has %d tasks, its limit".formatted(TASKS_MAX))
+              .clearErrCode()
               .setTimestamp(Times.timestamp(now));
       reports.changed(id, status.build());
     } else {

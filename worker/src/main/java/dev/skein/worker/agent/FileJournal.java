@@ -98,10 +98,12 @@ public final class FileJournal implements AgentJournal {
 
   /// A task is saved as its assignment, but with the observed status and this node's desired state.
   /// REMOVE marks a task that the managers no longer have.
+  ///
+  /// The journal has no codes, because an older agent would keep a code beside another error.
   private static AssignedTask content(WorkerTask task) {
     var noted =
         task.assignment().getTask().toBuilder()
-            .setStatus(task.status())
+            .setStatus(task.status().toBuilder().clearErrCode())
             .setDesiredState(task.gone() ? TaskState.TASK_STATE_REMOVE : task.desired());
     return task.assignment().toBuilder().setTask(noted).build();
   }
@@ -110,7 +112,9 @@ public final class FileJournal implements AgentJournal {
     if (noted.getTask().getId().isEmpty()) {
       throw new IOException("it holds a task without an id");
     }
-    return WorkerTask.idle(noted, noted.getTask().getStatus(), noted.getTask().getDesiredState());
+    // An older agent may have saved its assignment's code.
+    var status = noted.getTask().getStatus().toBuilder().clearErrCode().build();
+    return WorkerTask.idle(noted, status, noted.getTask().getDesiredState());
   }
 
   @Override

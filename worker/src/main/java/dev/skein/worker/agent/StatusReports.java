@@ -94,11 +94,20 @@ final class StatusReports {
       }
       waiting.remove(entry.getKey());
       onItsWay.put(entry.getKey(), entry.getValue());
-      report.addUpdates(
-          TaskStatusUpdate.newBuilder().setTaskId(entry.getKey()).setStatus(entry.getValue()));
+      report.addUpdates(update(entry.getKey(), entry.getValue()));
     }
     sentAt = now;
     return report.build();
+  }
+
+  /// Returns a status as the managers get it. Its code travels beside it, where no older leader
+  /// stores it.
+  static TaskStatusUpdate update(String taskId, TaskStatus status) {
+    return TaskStatusUpdate.newBuilder()
+        .setTaskId(taskId)
+        .setStatus(status.toBuilder().clearErrCode())
+        .setErrCodeValue(status.getErrCodeValue())
+        .build();
   }
 
   private boolean isDue(Instant now) {

@@ -12,6 +12,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.NoSuchFileException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -97,6 +98,17 @@ public abstract class AbstractTaskRuntime<T extends StartedTask> implements Task
         };
     Thread.ofVirtual().name("task-stop").start(stop);
     return stopped;
+  }
+
+  @Override
+  public List<String> memoryKillSurvivors() throws IOException {
+    var ids = new ArrayList<String>();
+    for (var task : tasks.values()) {
+      if (task.hasSurvivedMemoryKill()) {
+        ids.add(task.id());
+      }
+    }
+    return ids;
   }
 
   @Override

@@ -6,6 +6,7 @@ import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.Signals;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.worker.runtime.log.TaskLog;
 import java.io.IOException;
 import java.time.Duration;
@@ -202,6 +203,10 @@ public abstract class StartedTask {
     }
   }
 
+  boolean hasSurvivedMemoryKill() throws IOException {
+    return runs() && oomKilled();
+  }
+
   /// See [TaskRuntime#warnings]. The list can be changed.
   protected List<String> warnings() throws IOException {
     var warnings = new ArrayList<String>();
@@ -210,9 +215,9 @@ public abstract class StartedTask {
           "the log could not be written within the last 24 hours, so output may be missing. Keep"
               + " space free on the daemon's disk.");
     }
-    if (runs() && oomKilled()) {
+    if (hasSurvivedMemoryKill()) {
       warnings.add(
-          TaskExit.OUT_OF_MEMORY + ". Raise the memory limit, or free memory on the node.");
+          ReleasedSentences.MEMORY_KILL + ". Raise the memory limit, or free memory on the node.");
     }
     if (isFenced()) {
       warnings.add("it is frozen, because %s.".formatted(AbstractTaskRuntime.FENCED));

@@ -25,10 +25,6 @@ public record TaskExit(
   /// The code of a killed process, used when the real code is unknown.
   public static final int LOST_CODE = 137;
 
-  /// The message for an exit with [#oomKilled] whose code does not show the cause.
-  public static final String OUT_OF_MEMORY =
-      "the kernel killed a process of the task: out of memory";
-
   private static final int SIGNAL_BASE = 128;
   private static final int MAX_SIGNAL = 64;
 

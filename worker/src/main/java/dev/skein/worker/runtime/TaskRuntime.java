@@ -138,6 +138,11 @@ public interface TaskRuntime extends AutoCloseable {
     return Map.of();
   }
 
+  /// The ids of the tasks that still run although a process of theirs was killed for lack of memory.
+  default List<String> memoryKillSurvivors() throws IOException {
+    return List.of();
+  }
+
   /// Kills the process if it belongs to a task, which then counts as out of memory.
   default void killForMemory(ProcessId process) throws IOException {}
 

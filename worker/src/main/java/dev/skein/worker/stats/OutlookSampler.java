@@ -4,7 +4,6 @@ import com.google.protobuf.Empty;
 import dev.skein.common.time.Times;
 import dev.skein.host.file.DiskSpace;
 import dev.skein.model.node.ClockSkew;
-import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.NodeOutlook;
 import dev.skein.worker.runtime.TaskRuntime;
@@ -123,11 +122,7 @@ public final class OutlookSampler {
 
   private void addMemoryKills(NodeOutlook.Builder outlook) throws IOException {
     for (var runtime : runtimes) {
-      for (var task : runtime.warnings().entrySet()) {
-        if (task.getValue().stream().anyMatch(TaskStates::tellsOfMemoryKill)) {
-          outlook.addMemoryKilledTaskIds(task.getKey());
-        }
-      }
+      outlook.addAllMemoryKilledTaskIds(runtime.memoryKillSurvivors());
     }
   }
 }

@@ -97,6 +97,12 @@ public final class VmRuntime implements TaskRuntime {
   }
 
   @Override
+  public List<String> memoryKillSurvivors() throws IOException {
+    var opened = table.supervisor();
+    return opened == null ? List.of() : opened.memoryKillSurvivors();
+  }
+
+  @Override
   public void killForMemory(ProcessId process) throws IOException {
     var opened = table.supervisor();
     if (opened != null) {

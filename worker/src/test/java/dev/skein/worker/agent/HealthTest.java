@@ -7,8 +7,8 @@ import static dev.skein.proto.v1.TaskState.TASK_STATE_SHUTDOWN;
 import static dev.skein.proto.v1.TaskState.TASK_STATE_STARTING;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.service.Defaults;
-import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.HealthState;
@@ -105,7 +105,7 @@ final class HealthTest {
 
   @Test
   void aCheckThatCannotRunNeitherPassesNorFails() {
-    var reason = TaskStates.UNCHECKED + "allow it";
+    var reason = ReleasedSentences.UNCHECKED + "allow it";
     for (var expected : List.of(TASK_STATE_STARTING, TASK_STATE_RUNNING)) {
       for (var tries = 0; tries < 30; tries++) {
         probe(false, reason);

@@ -250,12 +250,12 @@ final class StackDeployCommands {
           throw e;
         }
       } catch (ApiException e) {
-        if (String.valueOf(e.getMessage()).matches("(?s).*(ExpiresAfter|ExpireVolumes).*")) {
+        if (e.isUnknownField("ExpiresAfter") || e.isUnknownField("ExpireVolumes")) {
           throw new FailureException(TOO_OLD_TO_EXPIRE);
         }
         // An older daemon refuses the field, and names no orphans.
         if (request.getInactiveCount() == 0
-            || !String.valueOf(e.getMessage()).contains("Inactive")) {
+            || !e.isUnknownField("Inactive")) {
           throw e;
         }
         request.clearInactive();

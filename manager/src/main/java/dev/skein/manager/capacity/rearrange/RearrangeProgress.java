@@ -164,7 +164,7 @@ final class RearrangeProgress {
       arrived(job.getPhaseSince());
     } else if (job != null
         && (attempts.size() >= MigrationRules.ATTEMPTS_MAX
-            || job.getMessage().equals(VolumeJobs.CANCELLED))) {
+            || VolumeJobs.isCancelled(job))) {
       return "%s failed: %s".formatted(VolumeJobs.describe(state, job), job.getMessage());
     } else if (task != null
         && task.getNodeId().equals(move.getFromNodeId())

@@ -197,6 +197,7 @@ public final class ReapPlanner implements Planner {
               .setTimestamp(Times.timestamp(now))
               .setMessage("orphaned")
               .setErr(why)
+              .clearErrCode()
               .build());
     }
 

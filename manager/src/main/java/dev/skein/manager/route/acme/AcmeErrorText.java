@@ -3,12 +3,14 @@ package dev.skein.manager.route.acme;
 import dev.skein.common.net.NumericAddress;
 import dev.skein.common.text.UserText;
 import dev.skein.manager.floating.state.ClusterFloating;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.route.Routes;
+import dev.skein.proto.v1.OrderCode;
 import dev.skein.state.ClusterState;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -17,10 +19,6 @@ final class AcmeErrorText {
   static final String PACED =
       "the host waits for its turn, because CAs take only 300 new orders in 3 hours";
 
-  static final String UNAVAILABLE = "the CA is unreachable or out of order";
-
-  static final String RATE_LIMITED = "a rate limit of the CA is reached";
-
   private static final int DETAIL_CHARS_MAX = 400;
   private static final int ADDRESSES_SHOWN = 3;
 
@@ -28,28 +26,36 @@ final class AcmeErrorText {
   private static final Pattern TRIED =
       Pattern.compile("(?<=dial tcp \\[?)[\\da-f.:]+(?=]?:\\d+: )|\\S+(?=: (Fetching|Invalid) )");
 
+  /// @param said a pattern of the CA's words
+  private record Cause(String said, String meaning, OrderCode code) {
+    Cause(String said, String meaning) {
+      this(said, meaning, OrderCode.ORDER_CODE_UNSPECIFIED);
+    }
+  }
+
   /// Pairs of what Let's Encrypt says and what it means, for the causes that an error's type does
   /// not tell apart. The first that matches counts.
-  private static final List<Map.Entry<String, String>> CAUSES =
+  private static final List<Cause> CAUSES =
       List.of(
-          Map.entry(
+          new Cause(
               "DNS problem: looking up \\w+ for \\S+: DNSSEC: ",
               "the name's DNSSEC signatures are invalid; mend them, or remove the domain's DS"
                   + " record at its registrar"),
-          Map.entry(
+          new Cause(
               "^During secondary validation: (?!While processing CAA for \\S+ CAA record)",
               "the CA's check passed from one place and failed from others; let all countries reach"
                   + " port 80 and the name servers, and allow a new DNS record time to spread"),
-          Map.entry(
+          new Cause(
               "DNS problem: [^;]*looking up CAA for ",
               "the name servers fail when the CA asks for CAA records; they must answer, even if"
                   + " there is no such record"),
-          Map.entry(
+          new Cause(
               "DNS problem: (?!NXDOMAIN)",
               "the name servers fail or don't answer; check the domain's NS records and DNSSEC"),
-          Map.entry(
+          new Cause(
               "TXT record|looking up TXT|for DNS challenge",
-              "the CA misses the DNS-01 record; check that the public DNS shows the zone"));
+              "the CA misses the DNS-01 record; check that the public DNS shows the zone",
+              OrderCode.ORDER_CODE_DNS_RECORD_MISSING));
 
   private AcmeErrorText() {}
 
@@ -60,11 +66,11 @@ final class AcmeErrorText {
     }
     var cause =
         switch (failure.kind) {
-          case UNAVAILABLE -> UNAVAILABLE;
+          case UNAVAILABLE -> ReleasedSentences.CA_UNAVAILABLE;
           case UNTRUSTED ->
               "the certificate of the CA's server is not trusted; give a private CA's root with"
                   + " --acme-ca-root";
-          case RATE_LIMITED -> RATE_LIMITED;
+          case RATE_LIMITED -> ReleasedSentences.RATE_LIMITED;
           case DNS -> "the record of the DNS-01 challenge is not in place";
           case NO_ACCOUNT -> "the CA does not know the account any more, so a new one is made";
           case NO_ORDER -> "the order has expired or vanished, so a new one is placed";
@@ -73,12 +79,29 @@ final class AcmeErrorText {
     return cause + " (" + UserText.oneLine(detail) + ")";
   }
 
+  /// Returns the code that belongs beside [#words].
+  static OrderCode code(AcmeFailure failure) {
+    return switch (failure.kind) {
+      case UNAVAILABLE -> OrderCode.ORDER_CODE_CA_UNAVAILABLE;
+      case RATE_LIMITED -> OrderCode.ORDER_CODE_RATE_LIMITED;
+      case DNS -> OrderCode.ORDER_CODE_DNS_RECORD_MISSING;
+      case UNTRUSTED, NO_ACCOUNT, NO_ORDER -> OrderCode.ORDER_CODE_UNSPECIFIED;
+      case REFUSED, INVALID ->
+          findCause(failure).map(Cause::code).orElse(OrderCode.ORDER_CODE_UNSPECIFIED);
+    };
+  }
+
+  private static Optional<Cause> findCause(AcmeFailure failure) {
+    return CAUSES.stream()
+        .filter(cause -> Pattern.compile(cause.said()).matcher(failure.detail).find())
+        .findFirst();
+  }
+
   private static String refusal(AcmeFailure failure, String detail, ClusterState state) {
     var checked = failure.kind == AcmeFailure.Kind.INVALID;
-    for (var cause : CAUSES) {
-      if (Pattern.compile(cause.getKey()).matcher(failure.detail).find()) {
-        return cause.getValue();
-      }
+    var cause = findCause(failure);
+    if (cause.isPresent()) {
+      return cause.get().meaning();
     }
     return switch (failure.type) {
       case "caa" -> "a CAA record in the DNS forbids this CA to issue for the name";

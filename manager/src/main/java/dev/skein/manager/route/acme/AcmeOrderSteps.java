@@ -12,10 +12,12 @@ import dev.skein.manager.route.acme.AcmeServer.Issued;
 import dev.skein.manager.route.acme.AcmeServer.Processing;
 import dev.skein.manager.route.acme.AcmeServer.Ready;
 import dev.skein.manager.route.dns.ChallengeRecords;
+import dev.skein.model.code.MessageCodes;
 import dev.skein.proto.v1.AcmeAccount;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.CertificateOrder;
+import dev.skein.proto.v1.OrderCode;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterStore;
@@ -149,7 +151,7 @@ final class AcmeOrderSteps {
         var url = server.register(account.getKey(), email);
         commit(next -> next.setUrl(url).setEmail(email), _ -> {});
       } else if (schedule.isPaced(certificate) && now.isBefore(schedule.turn())) {
-        save(next -> next.getOrderBuilder().setProblem(AcmeErrorText.PACED));
+        save(next -> next.getOrderBuilder().setProblem(AcmeErrorText.PACED).clearProblemCode());
       } else {
         place();
       }
@@ -162,7 +164,7 @@ final class AcmeOrderSteps {
       var url = server.order(account, host, renews ? certificate.getIssued().getChain() : null);
       var placed = answered().setUrl(url).setDnsName(dnsName).setKey(newKey()).clearNextAttemptAt();
       if (order.getFailedChecks() == 0) {
-        placed.clearProblem();
+        placed.clearProblem().clearProblemCode();
       }
       commit(renews ? _ -> {} : this::countOrder, it -> it.setOrder(placed));
     }
@@ -170,8 +172,8 @@ final class AcmeOrderSteps {
     /// Returns the order after the CA has answered. A past outage does not lengthen later pauses.
     private CertificateOrder.Builder answered() {
       var next = order.toBuilder();
-      return order.getProblem().startsWith(AcmeErrorText.UNAVAILABLE)
-          ? next.clearFailures().clearProblem()
+      return MessageCodes.of(order) == OrderCode.ORDER_CODE_CA_UNAVAILABLE
+          ? next.clearFailures().clearProblem().clearProblemCode()
           : next;
     }
 
@@ -306,6 +308,9 @@ final class AcmeOrderSteps {
           .setProblem(AcmeErrorText.words(failure, schedule.state()))
           .setSettings(
               kind == Kind.INVALID || kind == Kind.RATE_LIMITED ? "" : schedule.settings());
+      if (MessageCodes.areStored(schedule.state().cluster())) {
+        failed.setProblemCode(AcmeErrorText.code(failure));
+      }
       if (kind == Kind.INVALID
           || kind == Kind.NO_ORDER
           || kind == Kind.NO_ACCOUNT

@@ -6,6 +6,8 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.code.MessageCodes;
+import dev.skein.proto.v1.OrderCode;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -34,7 +36,7 @@ public record RenewCertificate(String host, Instant now) implements Mutation.Wit
       return new AdmissionResult(certificate.getId(), List.of(), List.of());
     }
     var allowedAt =
-        order.getProblem().startsWith(AcmeErrorText.RATE_LIMITED)
+        MessageCodes.of(order) == OrderCode.ORDER_CODE_RATE_LIMITED
             ? pauseEnd
             : Times.instant(certificate.getRenewAskedAt())
                 .plus(AcmeBackoff.betweenRequests(order, isFresh));

@@ -2,10 +2,12 @@ package dev.skein.manager.route.state;
 
 import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
+import dev.skein.model.code.MessageCodes;
 import dev.skein.model.route.RouteText;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.IssuedCertificate;
+import dev.skein.proto.v1.OrderCode;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.state.ClusterState;
@@ -204,7 +206,7 @@ public record CertificateStatus(
     }
     var next = Times.instant(order.getNextAttemptAt());
     var when = next.isAfter(now) ? "at " + next.truncatedTo(ChronoUnit.SECONDS) : "due now";
-    var advice = problem.contains("DNS-01") ? "after a repair, run \"skein route renew\"" : "";
+    var advice = MessageCodes.of(order) == OrderCode.ORDER_CODE_DNS_RECORD_MISSING ? "after a repair, run \"skein route renew\"" : "";
     return new Cause(
         true, "order failed, waits to retry", problem + "; the next try is " + when, advice);
   }

@@ -28,8 +28,9 @@ import dev.skein.manager.volume.admission.StandbyRules;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.code.MessageCodes;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.network.Ports;
-import dev.skein.model.service.ConvergenceRules;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.service.RuntimeKind;
@@ -45,6 +46,7 @@ import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.UpdateCode;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.UpdateStatus;
@@ -163,7 +165,7 @@ public final class ServiceAdmission {
     warnings.addAll(RouteSecretRules.check(state, service.getSpec(), spec, now));
     checkTasks(state, tasks(service.getSpec()), spec);
     var changed =
-        request.getRollback() ? rolledBack(service, spec, now) : updated(state, service, spec, now);
+        request.getRollback() ? rolledBack(state, service, spec, now) : updated(state, service, spec, now);
     changed = withAuth(changed, request.getRegistryAuth());
     if (!request.getRollback()) {
       checkRoom(service, changed);
@@ -404,15 +406,17 @@ public final class ServiceAdmission {
         .anyMatch(task -> !revisions.isUpToDate(task, state.node(task.getNodeId())));
   }
 
-  private static Service rolledBack(Service service, ServiceSpec spec, Instant now) {
+  private static Service rolledBack(ClusterState state, Service service, ServiceSpec spec, Instant now) {
     var rolledBack = replaced(service, spec, now);
     rolledBack.clearPreviousSpec().clearPreviousSpecVersion();
     if (JobRuns.isJob(service)) {
       return rolledBack.clearUpdateStatus().build();
     }
-    return rolledBack
-        .setUpdateStatus(rollbackStarted(ConvergenceRules.MANUAL_ROLLBACK, now))
-        .build();
+    var status = rollbackStarted(ReleasedSentences.MANUAL_ROLLBACK, now);
+    if (MessageCodes.areStored(state.cluster())) {
+      status.setMessageCode(UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK);
+    }
+    return rolledBack.setUpdateStatus(status).build();
   }
 
   private static UpdateStatus.Builder rollbackStarted(String message, Instant now) {

@@ -5,11 +5,13 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.model.code.MessageCodes;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.state.ClusterState;
 import dev.skein.state.SpecRevisions;
 import java.time.Duration;
@@ -44,7 +46,7 @@ public final class MemoryKills {
           .filter(
               task ->
                   survivors.contains(task.getId())
-                      || (TaskStates.tellsOfMemoryKill(task.getStatus().getErr())
+                      || (MessageCodes.of(task.getStatus()) == TaskCode.TASK_CODE_MEMORY_KILL
                           && Times.instant(task.getUpdatedAt()).isAfter(from)))
           .filter(task -> SpecRevisions.isCurrent(service, task))
           .max(Comparator.comparing(Task::getUpdatedAt, Times::compare))

@@ -18,12 +18,15 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.code.MessageCodes;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
@@ -37,6 +40,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -174,7 +178,7 @@ public final class ServiceCondition {
     if (silence != null) {
       return silence.isTotal() ? CONDITION_FAILING : CONDITION_DEGRADED;
     }
-    if (TaskStates.tellsOfNoCheck(task.getStatus().getErr())) {
+    if (MessageCodes.of(task.getStatus()) == TaskCode.TASK_CODE_UNCHECKED) {
       return isRunning(task) ? CONDITION_DEGRADED : CONDITION_FAILING;
     }
     if (isRunning(task)) {
@@ -291,8 +295,7 @@ public final class ServiceCondition {
 
   /// Says in a sentence what is wrong with the worst task, or returns an empty string.
   String worstTask() {
-    var worst =
-        troubled().min(Comparator.comparingInt(rated -> ConditionCounts.rank(rated.condition)));
+    var worst = worstRated();
     if (worst.isEmpty()) {
       return "";
     }
@@ -300,6 +303,25 @@ public final class ServiceCondition {
     var restart = restart(task);
     var text = new SlotStatusText(state, service, revisions(), now);
     return name(task) + " " + (restart.isEmpty() ? text.what(task) : restart) + ".";
+  }
+
+  /// Whether the error that [#worstTask] quotes is a lack of memory. After a restart, that is the
+  /// error of the task before.
+  ///
+  /// @param sentence the result of [#worstTask]
+  boolean lacksMemory(String sentence) {
+    var code =
+        worstRated()
+            .map(rated -> restart(rated.task).isEmpty() ? rated.task : crashBefore(rated.task))
+            .map(task -> task.getStatus().getErrCode())
+            .orElse(TaskCode.TASK_CODE_UNSPECIFIED);
+    return code == TaskCode.TASK_CODE_UNSPECIFIED
+        ? ReleasedSentences.mentionsLackOfMemory(sentence)
+        : code == TaskCode.TASK_CODE_MEMORY_KILL;
+  }
+
+  private Optional<Rated> worstRated() {
+    return troubled().min(Comparator.comparingInt(rated -> ConditionCounts.rank(rated.condition)));
   }
 
   /// Returns the crashed task that this task replaces, an empty task if the history no longer has

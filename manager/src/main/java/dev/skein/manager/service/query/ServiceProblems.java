@@ -64,7 +64,7 @@ public record ServiceProblems(ClusterState state, Service service, Instant now) 
     var problem =
         problem(type, cause, ofStandby == null ? repair : ofStandby)
             .setCondition(standing.condition);
-    if (cause.contains("out of memory")) {
+    if (standing.lacksMemory(cause)) {
       return problem.setCausedBy(Problems.id(PROBLEM_TYPE_MEMORY_KILLS, name())).build();
     }
     var causes = bad.stream().map(this::nodeProblem).distinct().toList();

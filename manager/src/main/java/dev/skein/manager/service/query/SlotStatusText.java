@@ -7,6 +7,7 @@ import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.code.MessageCodes;
 import dev.skein.model.network.Lans;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
@@ -15,6 +16,7 @@ import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.state.ClusterState;
@@ -115,7 +117,7 @@ record SlotStatusText(
       return "is unhealthy on node %s and is being stopped%s"
           .formatted(node(task), because(task.getStatus()));
     }
-    if (TaskStates.tellsOfNoCheck(task.getStatus().getErr())) {
+    if (MessageCodes.of(task.getStatus()) == TaskCode.TASK_CODE_UNCHECKED) {
       return "runs on node %s, but %s".formatted(node(task), task.getStatus().getErr());
     }
     return "runs an earlier specification on node %s and is still to be replaced"

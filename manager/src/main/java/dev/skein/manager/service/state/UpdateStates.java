@@ -1,20 +1,19 @@
 package dev.skein.manager.service.state;
 
+import dev.skein.model.code.MessageCodes;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.UpdateCode;
 import dev.skein.proto.v1.UpdateState;
 
 /// The state of a service's update or rollback, and the spec that a rollback restores.
 public final class UpdateStates {
-  /// Begins the message of a rollback that a failure has caused.
-  public static final String ROLLED_BACK = "update rolled back";
-
   private UpdateStates() {}
 
   /// Whether the last update has failed, and its failure action has rolled it back.
   public static boolean hasRolledBackByItself(Service service) {
-    return service.getUpdateStatus().getMessage().contains(ROLLED_BACK);
+    return MessageCodes.of(service.getUpdateStatus()) == UpdateCode.UPDATE_CODE_AUTOMATIC_ROLLBACK;
   }
 
   /// Whether an update or a rollback replaces tasks now.

@@ -16,6 +16,8 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.model.code.MessageCodes;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.route.Routes;
 import dev.skein.model.task.TaskStates;
@@ -24,6 +26,7 @@ import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateCode;
 import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.UpdateStatus;
 import dev.skein.state.ClusterState;
@@ -177,7 +180,7 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
           || !status.getMessage().equals(message)) {
         report(
             service,
-            status.toBuilder().setState(UpdateState.UPDATE_STATE_CANARY).setMessage(message));
+            status.toBuilder().setState(UpdateState.UPDATE_STATE_CANARY).setMessage(message).clearMessageCode());
       }
     }
 
@@ -191,7 +194,7 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
                       ? UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED
                       : UpdateState.UPDATE_STATE_COMPLETED)
               .setCompletedAt(Times.timestamp(now))
-              // Keep the cause: a rollback may be over before anybody has read it.
+              // Keep the cause and its code: a rollback may be over before anybody has read it.
               .setMessage(
                   rollback
                       ? "rollback completed: " + service.getUpdateStatus().getMessage()
@@ -222,7 +225,8 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
                   rollback
                       ? UpdateState.UPDATE_STATE_ROLLBACK_PAUSED
                       : UpdateState.UPDATE_STATE_PAUSED)
-              .setMessage((rollback ? "rollback paused" : "update paused") + cause));
+              .setMessage((rollback ? "rollback paused" : "update paused") + cause)
+              .clearMessageCode());
     }
 
     /// Makes the previous spec a new revision. Versions only count up, so that a version's meaning
@@ -241,6 +245,14 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
                   + (obstacle == null ? address + " is in use" : obstacle);
         }
       }
+      var status =
+          UpdateStatus.newBuilder()
+              .setState(UpdateState.UPDATE_STATE_ROLLBACK_STARTED)
+              .setStartedAt(Times.timestamp(now))
+              .setMessage(ReleasedSentences.ROLLED_BACK + cause + lost);
+      if (MessageCodes.areStored(state.cluster())) {
+        status.setMessageCode(UpdateCode.UPDATE_CODE_AUTOMATIC_ROLLBACK);
+      }
       plan.update(
           service.toBuilder()
               .addRevisions(SpecRevisions.retired(service))
@@ -248,11 +260,7 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
               .clearPreviousSpec()
               .clearPreviousSpecVersion()
               .setSpecVersion(service.getSpecVersion() + 1)
-              .setUpdateStatus(
-                  UpdateStatus.newBuilder()
-                      .setState(UpdateState.UPDATE_STATE_ROLLBACK_STARTED)
-                      .setStartedAt(Times.timestamp(now))
-                      .setMessage(UpdateStates.ROLLED_BACK + cause + lost))
+              .setUpdateStatus(status)
               .build());
     }
 

@@ -5,12 +5,15 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.session.network.PeerAddressConflicts;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.code.MessageCodes;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeCode;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
@@ -74,6 +77,7 @@ final class HeartbeatMonitor {
   private static final class Entry {
     private NodeState state = NodeState.NODE_STATE_UNKNOWN;
     private String message = "";
+    private NodeCode code = NodeCode.NODE_CODE_UNSPECIFIED;
     private @Nullable Instant unknownAt;
     private @Nullable Instant deadline;
     // Both are set while the leader waits for a daemon that has announced its restart.
@@ -253,10 +257,11 @@ final class HeartbeatMonitor {
   private void awaitRestart(String nodeId, Instant until, Instant now) {
     var entry = entries.computeIfAbsent(nodeId, ignored -> new Entry());
     var message =
-        NodeStates.RESTART_MESSAGE
+        ReleasedSentences.NODE_RESTARTS
             + "; the node keeps its tasks until "
             + until.truncatedTo(ChronoUnit.SECONDS);
     become(nodeId, entry, NodeState.NODE_STATE_DISCONNECTED, message);
+    entry.code = NodeCode.NODE_CODE_RESTARTING;
     entry.unknownAt = null;
     entry.restartUntil = until;
     entry.probeAt = now;
@@ -284,7 +289,8 @@ final class HeartbeatMonitor {
 
   private void wasShutDown(String nodeId, Entry entry) {
     entry.deadline = null;
-    become(nodeId, entry, NodeState.NODE_STATE_DOWN, NodeStates.SHUTDOWN_MESSAGE);
+    become(nodeId, entry, NodeState.NODE_STATE_DOWN, ReleasedSentences.NODE_SHUT_DOWN);
+    entry.code = NodeCode.NODE_CODE_SHUT_DOWN;
   }
 
   /// Records that a node's session ended.
@@ -407,6 +413,7 @@ final class HeartbeatMonitor {
   private void become(String nodeId, Entry entry, NodeState state, String message) {
     entry.state = state;
     entry.message = message;
+    entry.code = NodeCode.NODE_CODE_UNSPECIFIED;
     entry.judged = true;
     entry.restartUntil = null;
     entry.probeAt = null;
@@ -458,6 +465,9 @@ final class HeartbeatMonitor {
               .setState(entry.state)
               .setMessage(entry.message)
               .setShuttingDown(entry.shuttingDown && entry.state != NodeState.NODE_STATE_DOWN);
+      if (MessageCodes.areStored(featureLevel)) {
+        next.setMessageCode(entry.code);
+      }
       if (awaitsTunnel(entry, node)) {
         next.setState(NodeState.NODE_STATE_UNKNOWN)
             .setMessage("the node does not encrypt its traffic yet");

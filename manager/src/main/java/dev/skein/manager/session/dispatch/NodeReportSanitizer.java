@@ -6,6 +6,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.vm.session.VmReportSanitizer;
 import dev.skein.manager.volume.session.VolumeReportSanitizer;
+import dev.skein.model.code.MessageCodes;
 import dev.skein.model.network.Lans;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.ContainerNetwork;
@@ -27,8 +28,10 @@ import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.RouteProbe;
 import dev.skein.proto.v1.RouteProbeResult;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
+import dev.skein.proto.v1.TaskStatusUpdate;
 import dev.skein.proto.v1.TunnelPhase;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -278,6 +281,14 @@ record NodeReportSanitizer(ReportSanitizer intake) {
 
   // ---- Task statuses
 
+  /// Returns the update's sanitized status with the update's code, if this version knows that code.
+  @Nullable TaskStatus status(TaskStatusUpdate update) {
+    var status = status(update.getStatus());
+    return status == null || update.getErrCodeValue() == 0 || update.getErrCode() == TaskCode.UNRECOGNIZED
+        ? status
+        : status.toBuilder().setErrCode(update.getErrCode()).build();
+  }
+
   /// Returns the sanitized status, or null if this version does not know the state.
   @Nullable TaskStatus status(TaskStatus told) {
     if (told.getState() == TaskState.UNRECOGNIZED) {
@@ -340,10 +351,14 @@ record NodeReportSanitizer(ReportSanitizer intake) {
 
   /// Converts the status to a form that a cluster of this feature level can store.
   static TaskStatus atLevel(int level, TaskStatus status) {
-    if (level >= Feature.FEATURE_PROJECTS_VALUE) {
+    if (MessageCodes.areStored(level)) {
       return status;
     }
-    var older = status.toBuilder().clearRouteProbes().clearGuest();
+    var older = status.toBuilder().clearErrCode();
+    if (level >= Feature.FEATURE_PROJECTS_VALUE) {
+      return older.build();
+    }
+    older.clearRouteProbes().clearGuest();
     if (older.hasVm()) {
       older.getVmBuilder().getHardwareBuilder().clearTpm().clearSecureBoot();
       older.getVmBuilder().clearUuid().clearCards();

@@ -95,7 +95,7 @@ final class ReportHandler {
             .withDescription("task %s is not one of node %s".formatted(task.getId(), from.nodeId))
             .asException();
       }
-      var status = new NodeReportSanitizer(intake).status(update.getStatus());
+      var status = new NodeReportSanitizer(intake).status(update);
       if (status != null) {
         queueStatus(task, NodeReportSanitizer.atLevel(FeatureLevels.level(state.cluster()), status), now);
       }

@@ -42,7 +42,7 @@ public record VmDrainAction(ClusterState state, Node node, Task task, Instant no
       return now;
     }
     var last = failures.getLast();
-    return last.getMessage().equals(VolumeJobs.CANCELLED)
+    return VolumeJobs.isCancelled(last)
         ? null
         : Times.instant(last.getPhaseSince()).plus(MigrationRules.PAUSE);
   }

@@ -25,6 +25,8 @@ import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.code.MessageCodes;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
@@ -34,6 +36,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobCode;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -64,8 +67,6 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
 
   /// The last pass may copy everything again, and read it on both nodes.
   private static final int FINISHING_PER_COPYING = 3;
-
-  private static final String SPARED = "waiting for the missing replicas of service ";
 
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
@@ -214,8 +215,8 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
               ? job.getClaimsList()
               : List.<VolumeClaim>of();
       next.clearClaims().addAllClaims(VolumeClaimPlanner.merged(own, group.claims()));
-      if (job.getMessage().startsWith(SPARED)) {
-        next.clearMessage();
+      if (MessageCodes.of(job) == VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS) {
+        next.clearMessage().clearMessageCode();
       }
       // A task that has only just started must find its data if the job is undone.
       claims.give(state, group.claims(), group.nodeId(), plan);
@@ -255,9 +256,13 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
             || tasks.stream().allMatch(task -> budget.move(Slot.of(task), false))) {
           continue;
         }
-        var message = SPARED + service.getSpec().getName();
+        var message = ReleasedSentences.AWAITS_REPLICAS + service.getSpec().getName();
         if (job.getMessage().isEmpty()) {
-          plan.update(job.toBuilder().setMessage(message).build());
+          var waiting = job.toBuilder().setMessage(message);
+          if (MessageCodes.areStored(state.cluster())) {
+            waiting.setMessageCode(VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS);
+          }
+          plan.update(waiting.build());
         } else if (isPast(Times.instant(job.getUpdatedAt()), PATIENCE)) {
           if (!isLimited) {
             continue;
@@ -372,7 +377,7 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
                 .formatted(
                     VolumeJobs.nodeName(state, target),
                     job.getVolumesCount() == 0 ? "" : "; the replicas can only start there");
-        plan.update(done.setMessage(message).build());
+        plan.update(done.setMessage(message).clearMessageCode().build());
       }
     }
 

@@ -10,6 +10,8 @@ import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.code.MessageCodes;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.StandbySettings;
@@ -17,6 +19,7 @@ import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobCode;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
@@ -187,7 +190,7 @@ public final class VolumeJobRules {
   }
 
   /// Returns the job as cancelled.
-  public static VolumeJob cancelled(VolumeJob job, Instant now) throws Rejection {
+  public static VolumeJob cancelled(ClusterState state, VolumeJob job, Instant now) throws Rejection {
     if (StandbySettings.isStandby(job) && !VolumeJobs.isFinished(job)) {
       throw Rejection.precondition(
           "job %s is a standby, which lasts as long as its setting: end it with \"skein service"
@@ -200,7 +203,10 @@ public final class VolumeJobRules {
           job.getId(),
           VolumeJobs.isFinished(job) ? "it has ended" : "the new copy is the volume already");
     }
-    return VolumeJobs.failed(job, VolumeJobs.CANCELLED, now);
+    var failed = VolumeJobs.failed(job, ReleasedSentences.CANCELLED, now);
+    return MessageCodes.areStored(state.cluster())
+        ? failed.toBuilder().setMessageCode(VolumeJobCode.VOLUME_JOB_CODE_CANCELLED).build()
+        : failed;
   }
 
   private @Nullable String otherJob(VolumeJob job) {

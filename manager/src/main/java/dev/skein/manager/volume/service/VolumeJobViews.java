@@ -27,7 +27,8 @@ public final class VolumeJobViews {
   public static VolumeJobStatus.Builder of(ClusterState state, VolumeJob job) {
     var status =
         VolumeJobStatus.newBuilder()
-            .setJob(job)
+            // An answer with an internal field travels as JSON, which a client reads more slowly.
+            .setJob(job.toBuilder().clearMessageCode())
             .setSource(VolumeJobs.nodeName(state, job.getSourceNodeId()))
             .setTarget(VolumeJobs.nodeName(state, job.getTargetNodeId()));
     status.setTask(ServiceStates.replicaName(state, job.getTaskId()));

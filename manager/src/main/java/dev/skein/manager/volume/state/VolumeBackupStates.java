@@ -112,7 +112,7 @@ public final class VolumeBackupStates {
     var claims = claimsOf(state, group, volume);
     var history = history(group.nodeId(), List.of(volume), claims);
     var done = latest(history, job -> job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE);
-    var ended = latest(history, job -> VolumeJobs.isFinished(job) && !isCancelled(job));
+    var ended = latest(history, job -> VolumeJobs.isFinished(job) && !VolumeJobs.isCancelled(job));
     var service = backupService(state, group);
     var health = service == null || cron(service) == null ? Health.UNSCHEDULED : Health.OK;
     var problem = "";
@@ -138,10 +138,6 @@ public final class VolumeBackupStates {
         done == null ? null : madeAt(done),
         health,
         problem);
-  }
-
-  private static boolean isCancelled(VolumeJob job) {
-    return job.getMessage().equals(VolumeJobs.CANCELLED);
   }
 
   private static Instant madeAt(VolumeJob job) {

@@ -4,6 +4,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.code.MessageCodes;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
@@ -12,6 +13,7 @@ import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobCode;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
@@ -37,9 +39,6 @@ public final class VolumeJobs {
 
   /// How long the data that a restore replaces is kept. That of a lost node stays.
   public static final Duration KEEP_REPLACED = Duration.ofDays(7);
-
-  /// The message of a job that a user has cancelled.
-  public static final String CANCELLED = "cancelled";
 
   private VolumeJobs() {}
 
@@ -189,7 +188,12 @@ public final class VolumeJobs {
 
   /// Returns the job as failed, to be undone. It must be [before the switch][#isBeforeSwitch].
   public static VolumeJob failed(VolumeJob job, String reason, Instant now) {
-    return entering(job, VolumeJobPhase.VOLUME_JOB_PHASE_FAILED, now).setMessage(reason).build();
+    return entering(job, VolumeJobPhase.VOLUME_JOB_PHASE_FAILED, now).setMessage(reason).clearMessageCode().build();
+  }
+
+  /// Whether the job has failed because a user has cancelled it.
+  public static boolean isCancelled(VolumeJob job) {
+    return MessageCodes.of(job) == VolumeJobCode.VOLUME_JOB_CODE_CANCELLED;
   }
 
   /// A node's name, or its id if it is forgotten.

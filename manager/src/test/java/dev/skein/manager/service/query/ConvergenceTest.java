@@ -12,7 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
-import dev.skein.model.service.ConvergenceRules;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.FailureAction;
@@ -213,7 +213,7 @@ class ConvergenceTest {
     service
         .getUpdateStatusBuilder()
         .setState(UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED)
-        .setMessage("rollback completed: " + ConvergenceRules.MANUAL_ROLLBACK);
+        .setMessage("rollback completed: " + ReleasedSentences.MANUAL_ROLLBACK);
     world.change(ChangeSets.update(service.build()));
     assertIs(CONVERGENCE_STATE_CONVERGED);
     request.setObserved(Times.proto(ofSeconds(10)));

@@ -21,7 +21,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.node.NodeStates;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.RebootState;
@@ -159,7 +159,7 @@ class FailoverTest {
     world.node(
         "z",
         node ->
-            node.setStatus(node.getStatus().toBuilder().setMessage(NodeStates.SHUTDOWN_MESSAGE)));
+            node.setStatus(node.getStatus().toBuilder().setMessage(ReleasedSentences.NODE_SHUT_DOWN)));
     world.pass(FailoverRules.SHUTDOWN_WAIT.minusSeconds(1));
     assertWaits("it waits for the node");
     world.pass(Duration.ofSeconds(1));
@@ -183,7 +183,7 @@ class FailoverTest {
   @Test
   void aCancelHoldsForTheWholeOutageAndNoLonger() throws Rejection {
     lose();
-    var cancelled = VolumeJobRules.cancelled(failover(), world.now());
+    var cancelled = VolumeJobRules.cancelled(world.state(), failover(), world.now());
     world.change(
         ChangeSets.update(
             Kinds.VOLUME_JOB,

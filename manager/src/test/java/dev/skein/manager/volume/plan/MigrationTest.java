@@ -19,6 +19,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.Move;
@@ -301,7 +302,7 @@ class MigrationTest {
     world.nodeState("a", NodeState.NODE_STATE_UNKNOWN);
     drain(Duration.ofMinutes(5), false);
     world.passWorking(Duration.ofMinutes(1)).nodeState("a", NodeState.NODE_STATE_READY).work();
-    lab.fail(lab.job(), VolumeJobs.CANCELLED);
+    lab.fail(lab.job(), ReleasedSentences.CANCELLED);
     world.passWorking(Duration.ofMinutes(3));
     assertThat(lab.jobs()).isEmpty();
     assertThat(world.running("erp")).containsExactly(task);

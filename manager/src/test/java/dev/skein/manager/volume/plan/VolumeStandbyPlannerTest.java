@@ -280,7 +280,7 @@ class VolumeStandbyPlannerTest {
 
   @Test
   void aStandbyCannotBeCancelled() {
-    assertThatThrownBy(() -> VolumeJobRules.cancelled(standby(), world.now()))
+    assertThatThrownBy(() -> VolumeJobRules.cancelled(world.state(), standby(), world.now()))
         .hasMessageContaining("--standby=false");
   }
 

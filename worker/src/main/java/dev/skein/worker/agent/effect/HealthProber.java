@@ -1,9 +1,9 @@
 package dev.skein.worker.agent.effect;
 
 import dev.skein.host.net.Namespace;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
-import dev.skein.model.task.TaskStates;
 import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
@@ -107,7 +107,8 @@ public final class HealthProber {
             failed("this node's daemon knows no health check \"%s\"".formatted(test.getFirst()));
       };
     } catch (CommandsForbidden e) {
-      return failed(TaskStates.UNCHECKED + e.getMessage() + ", or check by HTTP or TCP");
+      var reason = ReleasedSentences.UNCHECKED + e.getMessage() + ", or check by HTTP or TCP";
+      return new TaskEvent.Probed(false, reason, true);
     } catch (IOException | RuntimeRejection | IllegalArgumentException | NoSuchElementException e) {
       // The last two come from a health check that a manager of another version accepted.
       var message = e.getMessage();

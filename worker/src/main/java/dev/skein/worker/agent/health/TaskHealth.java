@@ -1,6 +1,5 @@
 package dev.skein.worker.agent.health;
 
-import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.HealthState;
 import java.time.Duration;
@@ -42,10 +41,15 @@ public record TaskHealth(
     if (healthy) {
       return new TaskHealth(since, true, 0, "", false, now.plus(check.interval()));
     }
-    // A successor could not run the probe either.
-    var counts = !TaskStates.tellsOfNoCheck(said) && (passed || !isInStartPeriod(check, probeAt));
+    var counts = passed || !isInStartPeriod(check, probeAt);
     return new TaskHealth(
         since, passed, counts ? failures + 1 : failures, said, false, now.plus(pause(check, now)));
+  }
+
+  /// The state after a probe that can't run. That is no failure, because a successor could not run
+  /// the probe either.
+  public TaskHealth unchecked(HealthCheck check, String reason, Instant now) {
+    return new TaskHealth(since, passed, failures, reason, false, now.plus(pause(check, now)));
   }
 
   private Duration pause(HealthCheck check, Instant now) {
@@ -75,7 +79,7 @@ public record TaskHealth(
 
   /// Why the task is not healthy, for the user; "" when its last probe passed or none has run.
   public String problem(HealthCheck check) {
-    if ((output.isEmpty() && failures == 0) || TaskStates.tellsOfNoCheck(output)) {
+    if (output.isEmpty() && failures == 0) {
       return output;
     }
     return "health check failed (%d of %d): %s".formatted(failures, check.retries(), output);

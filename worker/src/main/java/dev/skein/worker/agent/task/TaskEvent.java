@@ -79,7 +79,13 @@ public sealed interface TaskEvent {
   /// A probe of its health ended.
   ///
   /// @param output the probe's message for the user; unused when it passed
-  record Probed(boolean healthy, String output) implements TaskEvent {}
+  /// @param unchecked whether the probe can't run until the user changes something
+  record Probed(boolean healthy, String output, boolean unchecked) implements TaskEvent {
+    /// The result of a probe that has passed or failed.
+    public Probed(boolean healthy, String output) {
+      this(healthy, output, false);
+    }
+  }
 
   /// The node has probed the port of one of its routes.
   record RouteProbed(RouteProbe result) implements TaskEvent {}

@@ -1,14 +1,15 @@
 package dev.skein.worker.agent.task;
 
 import dev.skein.common.time.Times;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerStatus;
 import dev.skein.proto.v1.RouteProbe;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.agent.health.TaskHealth;
 import dev.skein.worker.agent.task.WorkerTask.Operation;
-import dev.skein.worker.runtime.TaskExit;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -165,7 +166,7 @@ public final class TaskStateMachine {
                   || TaskStates.isTerminal(task.state())
               ? task
               : ended(task.withOperation(Operation.NONE), exited, now);
-      case TaskEvent.Probed(var healthy, var output) -> probed(task, healthy, output, now);
+      case TaskEvent.Probed result -> probed(task, result, now);
       case TaskEvent.RouteProbed(var result) ->
           task.state() == TaskState.TASK_STATE_RUNNING ? routeProbed(task, result) : task;
       case TaskEvent.GuestSeen(var report) ->
@@ -244,24 +245,29 @@ public final class TaskStateMachine {
   }
 
   /// Stores a probe's result in the task's status; [#proceed] acts on it.
-  private static WorkerTask probed(WorkerTask task, boolean healthy, String output, Instant now) {
+  private static WorkerTask probed(WorkerTask task, TaskEvent.Probed result, Instant now) {
     var check = task.healthCheck();
     var health = task.health();
     if (check == null || health == null || !health.probing()) {
       return task;
     }
-    var next = health.probed(check, healthy, cut(output), now);
+    var output = cut(result.output());
+    var next =
+        result.unchecked()
+            ? health.unchecked(check, output, now)
+            : health.probed(check, result.healthy(), output, now);
     if (!task.isStarted() || task.isUnwanted() || task.operation() != Operation.NONE) {
       // The task is being stopped, so its health no longer counts.
       return task.withHealth(next);
     }
-    var runs = healthy ? moveIfLater(task, TaskState.TASK_STATE_RUNNING, "started", now) : task;
-    var status =
-        runs.status().toBuilder()
-            .setHealth(next.status(check))
-            .setErr(cut(next.problem(check)))
-            .build();
-    return runs.withStatus(status).withHealth(next);
+    var runs = result.healthy() ? moveIfLater(task, TaskState.TASK_STATE_RUNNING, "started", now) : task;
+    var status = runs.status().toBuilder().setHealth(next.status(check));
+    if (result.unchecked()) {
+      status.setErr(output).setErrCode(TaskCode.TASK_CODE_UNCHECKED);
+    } else {
+      status.setErr(cut(next.problem(check))).clearErrCode();
+    }
+    return runs.withStatus(status.build()).withHealth(next);
   }
 
   /// Replaces the port's earlier result. No result ever stops the task.
@@ -276,12 +282,19 @@ public final class TaskStateMachine {
     return task.withStatus(status.addRouteProbes(result).build());
   }
 
-  /// All processes of the task have ended; chooses the terminal state.
+  /// All processes of the task have ended.
   private static WorkerTask ended(WorkerTask task, TaskEvent.Exited exit, Instant now) {
+    var over = moveToTerminalState(task, exit, now);
+    return exit.oomKilled()
+        ? over.withStatus(over.status().toBuilder().setErrCode(TaskCode.TASK_CODE_MEMORY_KILL).build())
+        : over;
+  }
+
+  private static WorkerTask moveToTerminalState(WorkerTask task, TaskEvent.Exited exit, Instant now) {
     var status = task.status().toBuilder().clearGuest();
     status.getContainerStatusBuilder().setExitCode(exit.code());
     var withCode = task.withStatus(status.build());
-    var memory = exit.oomKilled() ? TaskExit.OUT_OF_MEMORY : "";
+    var memory = exit.oomKilled() ? ReleasedSentences.MEMORY_KILL : "";
     if (task.isUnwanted()) {
       return move(withCode, TaskState.TASK_STATE_SHUTDOWN, "shutdown", memory, now);
     }
@@ -301,7 +314,7 @@ public final class TaskStateMachine {
   }
 
   private static WorkerTask retryLater(WorkerTask task, String reason, Instant now) {
-    var noted = task.status().toBuilder().setErr(cut(reason)).build();
+    var noted = task.status().toBuilder().setErr(cut(reason)).clearErrCode().build();
     return task.withOperation(Operation.NONE).withStatus(noted).withDue(now.plus(RETRY_DELAY));
   }
 
@@ -430,7 +443,7 @@ public final class TaskStateMachine {
           "task %s can't move from %s to %s".formatted(task.id(), task.state(), to));
     }
     var status = task.status().toBuilder().setState(to).setTimestamp(Times.timestamp(now));
-    return task.withStatus(status.setMessage(cut(message)).setErr(cut(err)).build());
+    return task.withStatus(status.setMessage(cut(message)).setErr(cut(err)).clearErrCode().build());
   }
 
   private static String cut(String text) {

@@ -11,7 +11,7 @@ import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.AbandonedRoundException;
 import dev.skein.worker.volume.job.StandbyLeases;
 import dev.skein.worker.volume.job.VolumeCopier;
-import dev.skein.worker.volume.standby.RoundSender;
+import dev.skein.worker.volume.standby.RoundFailure;
 import dev.skein.worker.volume.standby.StandbyCopy;
 import dev.skein.worker.volume.store.StandbyDirectories;
 import dev.skein.worker.volume.store.VolumeStaging;
@@ -129,14 +129,14 @@ public final class RoundCopier implements VolumeCopier {
     return shown.getBytesDone();
   }
 
-  private static IOException failure(VolumeOrder order, Throwable cause) {
+  /// Returns the exception whose type tells the job when to try again.
+  static IOException failure(VolumeOrder order, Throwable cause) {
     var why = Objects.requireNonNullElse(cause.getMessage(), "the connection has ended");
     var text = "no round from node %s: %s".formatted(order.getSourceName(), why);
-    if (why.contains(RoundServer.ABANDONED) || why.contains(RoundSender.NO_ROOM)) {
-      return new AbandonedRoundException(text);
-    }
-    return why.startsWith(StandbyCopy.DISK_LACKS)
-        ? new PermanentFailure(text)
-        : new IOException(text, cause);
+    return switch (RoundFailure.codeOf(cause)) {
+      case ROUND_CODE_ABANDONED, ROUND_CODE_OWNER_FULL -> new AbandonedRoundException(text);
+      case ROUND_CODE_STANDBY_FULL -> new PermanentFailure(text);
+      case ROUND_CODE_UNSPECIFIED, UNRECOGNIZED -> new IOException(text, cause);
+    };
   }
 }

@@ -2,7 +2,9 @@ package dev.skein.worker.volume.round;
 
 import dev.skein.common.time.GoDuration;
 import dev.skein.common.time.Times;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.volume.StandbySettings;
+import dev.skein.proto.v1.RoundCode;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeRequest;
@@ -12,6 +14,7 @@ import dev.skein.worker.volume.Frozen;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.StandbyLeases;
 import dev.skein.worker.volume.job.VolumeCopier;
+import dev.skein.worker.volume.standby.RoundFailure;
 import dev.skein.worker.volume.standby.RoundSender;
 import dev.skein.worker.volume.store.StandbyDirectories;
 import dev.skein.worker.volume.store.VolumeStaging;
@@ -27,9 +30,6 @@ import java.util.function.Function;
 /// The owner's end of rounds. It ends each round with a verdict, without which the target commits
 /// nothing. Thread-safe.
 final class RoundServer {
-  /// Begins the reason why a round has failed at the limit of its freeze.
-  static final String ABANDONED = "the round was abandoned";
-
   /// How long a round waits for the end of the round before it.
   private static final int TURN_SECONDS = 60;
 
@@ -186,9 +186,10 @@ final class RoundServer {
     try {
       return freezers.apply(job).whileFrozen(limit, work);
     } catch (VolumeFreezer.PauseTimeoutException e) {
-      throw new IOException(
+      throw new RoundFailure(
+          RoundCode.ROUND_CODE_ABANDONED,
           "%s, because it would freeze the tasks for more than %s: raise --standby-freeze-limit, or keep the volumes on XFS or Btrfs"
-              .formatted(ABANDONED, GoDuration.format(limit.toNanos())),
+              .formatted(ReleasedSentences.ROUND_ABANDONED, GoDuration.format(limit.toNanos())),
           e);
     } catch (VolumeFreezer.TaskChangedException e) {
       // This is likely when a first round meets the start of the tasks, so the next try comes soon.

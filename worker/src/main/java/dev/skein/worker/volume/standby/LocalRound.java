@@ -42,9 +42,10 @@ public record LocalRound(Path volumes, List<String> names, Path into, InstantSou
     try {
       transfer(copy, pause, progress);
     } catch (IOException e) {
-      var why = String.valueOf(e.getMessage());
-      var isFull = why.contains(StandbyCopy.DISK_LACKS) || why.contains(RoundSender.NO_ROOM);
-      throw isFull ? new IOException(NO_ROOM, e) : e;
+      throw switch (RoundFailure.codeOf(e)) {
+        case ROUND_CODE_OWNER_FULL, ROUND_CODE_STANDBY_FULL -> new IOException(NO_ROOM, e);
+        case ROUND_CODE_ABANDONED, ROUND_CODE_UNSPECIFIED, UNRECOGNIZED -> e;
+      };
     }
     copy.commit();
     copy.apply();

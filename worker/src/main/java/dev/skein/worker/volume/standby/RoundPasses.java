@@ -5,6 +5,8 @@ import dev.skein.host.file.DiskSpace;
 import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.OpenFile;
 import dev.skein.host.file.PathHandle;
+import dev.skein.model.code.ReleasedSentences;
+import dev.skein.proto.v1.RoundCode;
 import dev.skein.worker.volume.Watch;
 import java.io.IOException;
 import java.nio.file.FileStore;
@@ -166,7 +168,7 @@ final class RoundPasses {
 
   void requireRoom() throws IOException {
     if (!DiskSpace.keepsReserve(disk, 0)) {
-      throw new IOException(RoundSender.NO_ROOM);
+      throw new RoundFailure(RoundCode.ROUND_CODE_OWNER_FULL, ReleasedSentences.OWNER_FULL);
     }
   }
 }

@@ -11,6 +11,8 @@ import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.OpenFile;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.process.Programs;
+import dev.skein.model.code.MessageCodes;
+import dev.skein.proto.v1.RoundCode;
 import dev.skein.proto.v1.RoundEntry;
 import dev.skein.proto.v1.RoundFile;
 import dev.skein.proto.v1.RoundOffer;
@@ -83,16 +85,16 @@ final class RoundReceiver {
     var record = in.next();
     if (record.hasFailure()) {
       var text = record.getFailure();
-      throw giveUp(UserText.oneLine(text.substring(0, Math.min(text.length(), FAILURE_CHARS_MAX))));
+      throw giveUp(MessageCodes.of(record), UserText.oneLine(text.substring(0, Math.min(text.length(), FAILURE_CHARS_MAX))));
     }
     return record;
   }
 
   /// Deletes the files of earlier attempts that this one has not met, because they would pile up
   /// while rounds keep failing.
-  private IOException giveUp(String reason) throws IOException {
+  private IOException giveUp(RoundCode code, String reason) throws IOException {
     files.erase(files.kept());
-    return new IOException(reason);
+    return new RoundFailure(code, reason);
   }
 
   /// Tells the source of each regular file that its index does not cover.
@@ -197,8 +199,7 @@ final class RoundReceiver {
         file.setLength(size);
         file.setLength(0);
       } catch (IOException e) {
-        throw new IOException(
-            StandbyCopy.DISK_LACKS + "no room for a file of " + size + " bytes", e);
+        throw new RoundFailure(RoundCode.ROUND_CODE_STANDBY_FULL, "the standby's disk has no room for a file of " + size + " bytes", e);
       }
     }
   }
@@ -294,10 +295,10 @@ final class RoundReceiver {
 
   private void requireRoom(long bytes) throws IOException {
     if (!DiskSpace.keepsReserve(disk, bytes)) {
-      throw giveUp(StandbyCopy.DISK_LACKS + "no room for the round");
+      throw giveUp(RoundCode.ROUND_CODE_STANDBY_FULL, "the standby's disk has no room for the round");
     }
     if (!DiskSpace.of(files.directory()).keepsInodes(newDirectories)) {
-      throw giveUp(StandbyCopy.DISK_LACKS + "too few inodes for the round");
+      throw giveUp(RoundCode.ROUND_CODE_STANDBY_FULL, "the standby's disk has too few inodes for the round");
     }
   }
 }

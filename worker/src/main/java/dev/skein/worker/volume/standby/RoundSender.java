@@ -29,9 +29,6 @@ import org.jspecify.annotations.Nullable;
 /// The owner's side of a standby's rounds. All state is in the spool, which serves one round at a
 /// time. Calls block, and belong on a platform thread.
 public final class RoundSender {
-  /// Why a round fails that needs the spool. [#serveSealed] needs none.
-  public static final String NO_ROOM = "the owner's disk has no room for the changes of a round";
-
   private static final int REPEATS_MAX = 5;
 
   /// A longer live pass is repeated, because much may have changed meanwhile.
@@ -90,7 +87,7 @@ public final class RoundSender {
   }
 
   /// Answers one [StandbyCopy#fetch], and returns when the target has read it all. A failure is
-  /// sent to the target as a sentence, and thrown when the target has ended its stream.
+  /// sent to the target with its code, and thrown when the target has ended its stream.
   public void serve(InputStream in, OutputStream out, Pause pause)
       throws IOException, InterruptedException {
     answer(in, out, pause);
@@ -119,7 +116,7 @@ public final class RoundSender {
         FileTree.deleteOwn(spool);
       }
       try {
-        out.send(RoundRecord.newBuilder().setFailure(String.valueOf(e.getMessage())));
+        out.send(RoundRecord.newBuilder().setFailure(String.valueOf(e.getMessage())).setFailureCode(RoundFailure.codeOf(e)));
         // Closing first could reset the connection before the target has read the sentence.
         input.transferTo(OutputStream.nullOutputStream());
       } catch (IOException broken) {

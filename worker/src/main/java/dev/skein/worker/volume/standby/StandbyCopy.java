@@ -18,9 +18,6 @@ import org.jspecify.annotations.Nullable;
 /// A standby's directory on its node. All state is on the disk, so an instance costs nothing. Calls
 /// block, and only [#round] may run beside another call for the same directory.
 public final class StandbyCopy {
-  /// Begins the reason why a round does not fit on this node.
-  public static final String DISK_LACKS = "the standby's disk has ";
-
   private final StandbyFiles files;
 
   /// A round's result has these three names in turn.

@@ -1,0 +1,133 @@
+package dev.skein.model.code;
+
+import dev.skein.proto.v1.NodeCode;
+import dev.skein.proto.v1.OrderCode;
+import dev.skein.proto.v1.RoundCode;
+import dev.skein.proto.v1.TaskCode;
+import dev.skein.proto.v1.UpdateCode;
+import dev.skein.proto.v1.VolumeJobCode;
+import org.jspecify.annotations.Nullable;
+
+/// The sentences that programs below feature level 8 decide by, and their meanings. Older nodes and
+/// stored objects have these words without a code, so the words must not change.
+///
+/// Each method returns the unspecified code, or false, for any other text.
+public final class ReleasedSentences {
+  /// Begins the message of a node whose daemon has announced a restart.
+  public static final String NODE_RESTARTS = "the daemon restarts";
+
+  /// The message of a node that is down after an orderly shutdown.
+  public static final String NODE_SHUT_DOWN = "the machine was shut down";
+
+  /// Begins the message of a rollback that a failure has caused.
+  public static final String ROLLED_BACK = "update rolled back";
+
+  /// The message of a rollback that a user has asked for.
+  public static final String MANUAL_ROLLBACK = "manually requested rollback";
+
+  /// Begins the error of a task whose health check can't run.
+  public static final String UNCHECKED = "the health check can't run: ";
+
+  /// The error of a task whose exit code does not show the lack of memory.
+  public static final String MEMORY_KILL = "the kernel killed a process of the task: out of memory";
+
+  /// Begins the message of a volume job that waits for a disruption budget.
+  public static final String AWAITS_REPLICAS = "waiting for the missing replicas of service ";
+
+  /// The message of a volume job that a user has cancelled.
+  public static final String CANCELLED = "cancelled";
+
+  /// Begins the problem of a certificate's order during an outage of the CA.
+  public static final String CA_UNAVAILABLE = "the CA is unreachable or out of order";
+
+  /// Begins the problem of a certificate's order that the CA has put off.
+  public static final String RATE_LIMITED = "a rate limit of the CA is reached";
+
+  /// Begins the failure of a round that would freeze the tasks for too long.
+  public static final String ROUND_ABANDONED = "the round was abandoned";
+
+  /// The failure of a round whose changes don't fit into the owner's spool.
+  public static final String OWNER_FULL = "the owner's disk has no room for the changes of a round";
+
+  /// The refusal of a manager that has heard from no leader since its start.
+  public static final String NO_STATE =
+      "this manager does not know the swarm's state yet; try again";
+
+  private ReleasedSentences() {}
+
+  static NodeCode ofNode(String message) {
+    if (message.startsWith(NODE_RESTARTS)) {
+      return NodeCode.NODE_CODE_RESTARTING;
+    }
+    return message.equals(NODE_SHUT_DOWN)
+        ? NodeCode.NODE_CODE_SHUT_DOWN
+        : NodeCode.NODE_CODE_UNSPECIFIED;
+  }
+
+  /// A complete rollback has further words before its cause.
+  static UpdateCode ofUpdate(String message) {
+    if (message.contains(ROLLED_BACK)) {
+      return UpdateCode.UPDATE_CODE_AUTOMATIC_ROLLBACK;
+    }
+    return message.endsWith(MANUAL_ROLLBACK)
+        ? UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK
+        : UpdateCode.UPDATE_CODE_UNSPECIFIED;
+  }
+
+  static TaskCode ofTask(String err) {
+    if (err.startsWith(UNCHECKED)) {
+      return TaskCode.TASK_CODE_UNCHECKED;
+    }
+    var isKill =
+        err.contains(MEMORY_KILL)
+            || (err.startsWith("task: non-zero exit") && err.endsWith("), out of memory"));
+    return isKill ? TaskCode.TASK_CODE_MEMORY_KILL : TaskCode.TASK_CODE_UNSPECIFIED;
+  }
+
+  static VolumeJobCode ofVolumeJob(String message) {
+    if (message.startsWith(AWAITS_REPLICAS)) {
+      return VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS;
+    }
+    return message.equals(CANCELLED)
+        ? VolumeJobCode.VOLUME_JOB_CODE_CANCELLED
+        : VolumeJobCode.VOLUME_JOB_CODE_UNSPECIFIED;
+  }
+
+  static OrderCode ofOrder(String problem) {
+    if (problem.startsWith(CA_UNAVAILABLE)) {
+      return OrderCode.ORDER_CODE_CA_UNAVAILABLE;
+    }
+    if (problem.startsWith(RATE_LIMITED)) {
+      return OrderCode.ORDER_CODE_RATE_LIMITED;
+    }
+    return problem.contains("DNS-01")
+        ? OrderCode.ORDER_CODE_DNS_RECORD_MISSING
+        : OrderCode.ORDER_CODE_UNSPECIFIED;
+  }
+
+  /// Only the owner sends failures, so the standby's full disk has no sentence here.
+  static RoundCode ofRound(String failure) {
+    if (failure.contains(ROUND_ABANDONED)) {
+      return RoundCode.ROUND_CODE_ABANDONED;
+    }
+    return failure.contains(OWNER_FULL)
+        ? RoundCode.ROUND_CODE_OWNER_FULL
+        : RoundCode.ROUND_CODE_UNSPECIFIED;
+  }
+
+  /// Whether a text that quotes a task's error names a lack of memory. The words may also be those
+  /// of the task's own program.
+  public static boolean mentionsLackOfMemory(String text) {
+    return text.contains("out of memory");
+  }
+
+  /// Whether a daemon's refusal is about this field of the request's JSON.
+  public static boolean refusesField(String refusal, String field) {
+    return refusal.contains(field);
+  }
+
+  /// Whether a manager has refused a call because it does not know the swarm's state.
+  public static boolean lacksState(@Nullable String refusal) {
+    return NO_STATE.equals(refusal);
+  }
+}

@@ -10,6 +10,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class StackCommandsTest {
   private static final String DEPLOY = "POST /skein/v1/stacks/shop/deploy";
@@ -111,6 +113,24 @@ class StackCommandsTest {
             Stack shop is deployed (revision 2).
             """);
     assertThat(skein.body(DEPLOY)).contains("\"web:2@" + DIGEST + "\"");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"{\"message\": \"other words\", \"code\": \"unknown-field\", \"field\": \"NAME\"}",
+    "{\"message\": \"unknown field NAME: leave it out or check its spelling\"}"})
+  void aDeploymentKnowsWhichFieldTheDaemonLacks(String refusal) throws IOException {
+    Files.writeString(project.resolve("compose.yaml"), "  debug: {image: tools, profiles: [debug]}\n", StandardOpenOption.APPEND);
+    inTurn(DEPLOY,
+        Answer.json(400, refusal.replace("NAME", "ExpiresAfter")),
+        Answer.json(400, refusal.replace("NAME", "Colour")),
+        Answer.json(400, refusal.replace("NAME", "Inactive")),
+        Answer.json(200, BEGUN));
+    inTurn(STATUS + 2, status(2, "deployed", "done", ""));
+
+    assertThat(stack("deploy").err()).contains("too old");
+    assertThat(stack("deploy").err()).contains("Error response from daemon");
+    var result = stack("deploy");
+    assertThat(result.code()).as(result.err()).isZero();
   }
 
   @Test

@@ -2,12 +2,17 @@ package dev.skein.api.json;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.google.protobuf.Message;
 import com.google.protobuf.UnknownFieldSet;
 import dev.skein.api.http.ApiException;
+import dev.skein.api.http.ErrorResponses;
+import dev.skein.api.http.Response;
+import dev.skein.proto.v1.ApiError;
+import dev.skein.proto.v1.ApiErrorCode;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
@@ -154,6 +159,18 @@ class ProtoJsonTest {
     assertThatThrownBy(
             () -> fromJson(json("{\"PendingDelete\":true}"), Service.getDefaultInstance()))
         .hasMessageContaining("unknown field PendingDelete");
+  }
+
+  @Test
+  void theRefusalOfAnUnknownFieldHasACodeAndThePath() {
+    var body = json("{\"Spec\":{\"Colour\":1}}");
+    var refusal = catchThrowable(() -> fromJson(body, Service.getDefaultInstance()));
+    var expected = ApiError.newBuilder()
+        .setMessage("unknown field Spec.Colour: leave it out or check its spelling")
+        .setCode(ApiErrorCode.API_ERROR_CODE_UNKNOWN_FIELD).setField("Spec.Colour");
+
+    assertThat(ErrorResponses.answer(refusal, true)).isEqualTo(new Response.Json(400, ProtoJson.toJson(expected.build())));
+    assertThat(ProtoJson.toJson(ApiError.getDefaultInstance()).keySet()).containsExactly("message");
   }
 
   @Test

@@ -24,6 +24,7 @@ import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.GlobalMode;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeCode;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.NodeState;
@@ -34,6 +35,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceMode;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpdateClusterRequest;
+import dev.skein.proto.v1.UpdateCode;
 import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UpdateState;
@@ -50,6 +52,8 @@ import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class AdmissionTest {
   private static final Instant NOW = Instant.parse("2026-01-02T03:04:05Z");
@@ -229,6 +233,18 @@ class AdmissionTest {
         .isEqualTo(UpdateState.UPDATE_STATE_ROLLBACK_STARTED);
     assertThat(service.getUpdateStatus().getStartedAt().getSeconds())
         .isEqualTo(NOW.getEpochSecond());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"7, UPDATE_CODE_UNSPECIFIED", "8, UPDATE_CODE_MANUAL_ROLLBACK"})
+  void aRollbackHasItsCodeOnceAllManagersKnowCodes(int level, UpdateCode code) {
+    setLevel(level);
+    admit(create(Specs.web()));
+    admit(update(changed("web", command("sleep", "200"))));
+    admit(update(UpdateServiceRequest.newBuilder().setRef("web").setRollback(true)));
+    var status = service("web").getUpdateStatus();
+    assertThat(status.getMessage()).isEqualTo("manually requested rollback");
+    assertThat(status.getMessageCode()).isEqualTo(code);
   }
 
   @Test
@@ -453,12 +469,14 @@ class AdmissionTest {
     assertThat(state().nodes().size()).isEqualTo(1);
   }
 
-  @Test
-  void aWorkerWhoseDaemonHasStoppedIsRemovedWithoutForce() {
+  @ParameterizedTest
+  @CsvSource({"8, NODE_CODE_RESTARTING, other words", "1, NODE_CODE_UNSPECIFIED, the daemon restarts; the node keeps its tasks until 2026-01-01T00:02:00Z"})
+  void aWorkerWhoseDaemonHasStoppedIsRemovedWithoutForce(int level, NodeCode code, String message) {
+    setLevel(level);
     var stopped =
         NodeStatus.newBuilder()
             .setState(NodeState.NODE_STATE_DISCONNECTED)
-            .setMessage("the daemon restarts; the node keeps its tasks until 2026-01-01T00:02:00Z");
+            .setMessageCode(code).setMessage(message);
     addNode(worker("w1", "away").toBuilder().setStatus(stopped).build());
     admit(removeNode("away", false));
     assertThat(state().nodes().size()).isEqualTo(1);

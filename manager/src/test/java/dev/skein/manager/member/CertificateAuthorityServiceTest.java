@@ -9,6 +9,7 @@ import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.GetRootCertificateRequest;
 import dev.skein.proto.v1.IssueCertificateRequest;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
@@ -17,6 +18,7 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.InMemoryStore;
 import io.grpc.ManagedChannel;
 import io.grpc.Server;
+import io.grpc.Status;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
 import java.io.IOException;
@@ -48,6 +50,10 @@ class CertificateAuthorityServiceTest {
                 NOW,
                 random))
         .join();
+    serve(store);
+  }
+
+  private void serve(InMemoryStore served) throws IOException {
     var name = InProcessServerBuilder.generateName();
     channel = InProcessChannelBuilder.forName(name).directExecutor().build();
     server =
@@ -55,7 +61,7 @@ class CertificateAuthorityServiceTest {
             .directExecutor()
             .addService(
                 new CertificateAuthorityService(
-                    store, () -> true, channel, InstantSource.fixed(NOW), random))
+                    served, () -> true, channel, InstantSource.fixed(NOW), random))
             .build()
             .start();
   }
@@ -112,5 +118,16 @@ class CertificateAuthorityServiceTest {
     node.getDescriptionBuilder().setPlatform(Platform.newBuilder().setOs("linux"));
     store.propose(ChangeSets.of(NOW, ChangeSets.update(node.build()))).join();
     assertThatThrownBy(() -> join(csr, false)).hasMessageContaining("has joined already");
+  }
+
+  @Test
+  void aManagerWithoutStateSaysSoInATrailerAndInTheReleasedWords() throws IOException {
+    stop();
+    serve(new InMemoryStore());
+    var stub = CertificateAuthorityGrpc.newBlockingStub(channel);
+    assertThatThrownBy(() -> stub.getRootCertificate(GetRootCertificateRequest.getDefaultInstance()))
+        .hasMessage("UNAVAILABLE: this manager does not know the swarm's state yet; try again")
+        .extracting(e -> requireNonNull(Status.trailersFromThrowable(e)).get(CertificateAuthorityService.NO_STATE))
+        .isNotNull();
   }
 }

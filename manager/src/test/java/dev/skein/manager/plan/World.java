@@ -28,6 +28,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceMode;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
@@ -80,6 +81,12 @@ public final class World {
     var cluster = Cluster.newBuilder().setId("cluster");
     cluster.getSpecBuilder().getOrchestrationBuilder().setTaskHistoryRetentionLimit(historyLimit);
     change(ChangeSets.create(cluster.build()));
+    return this;
+  }
+
+  /// Sets the feature level of the cluster, which must exist.
+  public World featureLevel(int level) {
+    change(ChangeSets.update(requireNonNull(state().cluster()).toBuilder().setFeatureLevel(level).build()));
     return this;
   }
 
@@ -238,12 +245,16 @@ public final class World {
   // ---- What a worker does
 
   public World report(Task task, TaskState state, String err) {
+    return report(task, state, TaskCode.TASK_CODE_UNSPECIFIED, err);
+  }
+
+  public World report(Task task, TaskState state, TaskCode code, String err) {
     change(
         ChangeSets.status(
             task,
             TaskStatus.newBuilder()
                 .setState(state)
-                .setErr(err)
+                .setErr(err).setErrCode(code)
                 .setTimestamp(Times.timestamp(now))
                 .build()));
     return this;

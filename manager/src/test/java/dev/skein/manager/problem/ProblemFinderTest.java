@@ -15,7 +15,6 @@ import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.code.ReleasedSentences;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.Feature;
@@ -32,18 +31,23 @@ import dev.skein.proto.v1.ScheduleConcurrency;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackServiceState;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateCode;
 import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import dev.skein.state.ratis.PeerStatus;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -134,10 +138,42 @@ final class ProblemFinderTest {
   @EnumSource(names = {"TASK_STATE_STARTING", "TASK_STATE_RUNNING"})
   void aHealthCheckThatCannotRunIsAProblemAtOnce(TaskState state) {
     world.create(replicated("erp", 1)).workExcept(_ -> true);
-    world.report(world.slot("erp", 1), state, ReleasedSentences.UNCHECKED + "allow it");
+    world.report(world.slot("erp", 1), state, "the health check can't run: allow it");
 
     assertThat(ids()).containsExactly("replicas-failing/erp");
     assertThat(problems().getFirst().getCause()).endsWith("the health check can't run: allow it.");
+  }
+
+  @Test
+  void aHealthCheckThatCannotRunIsKnownByItsCodeAlone() {
+    world.create(replicated("erp", 1)).workExcept(_ -> true);
+    world.report(world.slot("erp", 1), TaskState.TASK_STATE_RUNNING, TaskCode.TASK_CODE_UNCHECKED, "other words");
+
+    assertThat(ids()).containsExactly("replicas-failing/erp");
+    assertThat(problems().getFirst().getCause()).endsWith(", but other words.");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"TASK_CODE_MEMORY_KILL, other words", "TASK_CODE_UNSPECIFIED, 'task: non-zero exit (137), out of memory'", "TASK_CODE_UNSPECIFIED, the kernel killed a process of the task: out of memory"})
+  void aCrashLoopFollowsFromItsMemoryKills(TaskCode code, String error) {
+    world.create(replicated("erp", 1)).work();
+    for (var crashes = 0; crashes < 3; crashes++) {
+      world.passWorking(Duration.ofSeconds(6));
+      world.report(world.slot("erp", 1), TaskState.TASK_STATE_FAILED, code, error).settle();
+    }
+
+    assertThat(ids()).containsExactly("memory-kills/erp", "replicas-failing/erp < memory-kills/erp");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"UPDATE_CODE_AUTOMATIC_ROLLBACK, other words", "UPDATE_CODE_UNSPECIFIED, rollback completed: update rolled back due to failure"})
+  void anUpdateThatWasRolledBackHasFailed(UpdateCode code, String message) {
+    var service = world.create(replicated("erp", 1)).work().service("erp").toBuilder();
+    service.getUpdateStatusBuilder().setState(UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED)
+        .setStartedAt(Times.timestamp(world.now())).setMessageCode(code).setMessage(message);
+    world.change(ChangeSets.update(service.build()));
+
+    assertThat(ids()).containsExactly("update-failed/erp");
   }
 
   @Test

@@ -3,6 +3,7 @@ package dev.skein.node.member;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.member.CertificateAuthorityService;
 import dev.skein.manager.member.ca.CertificateRequest;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.rpc.auth.NodeSubject;
@@ -23,6 +24,8 @@ import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Passphrase;
 import dev.skein.state.seal.Sealer;
 import dev.skein.state.seal.UnlockKey;
+import io.grpc.Metadata;
+import io.grpc.Status;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,6 +33,7 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -92,5 +96,20 @@ class SurvivingNodesTest {
       assertThat(ClusterBackup.read(in, new Passphrase(passphrase)).state().cluster())
           .isEqualTo(store.state().cluster());
     }
+  }
+
+  @Test
+  void aManagerWithoutStateIsKnownByItsTrailerOrByItsReleasedSentence() throws Exception {
+    var trailers = new Metadata();
+    trailers.put(CertificateAuthorityService.NO_STATE, "1");
+
+    assertThat(isAnswer("other words", trailers)).isTrue();
+    assertThat(isAnswer("this manager does not know the swarm's state yet; try again", new Metadata())).isTrue();
+    assertThat(isAnswer("io exception", new Metadata())).isFalse();
+  }
+
+  private static boolean isAnswer(String words, Metadata trailers) throws InterruptedException {
+    var refusal = Status.UNAVAILABLE.withDescription(words).asRuntimeException(trailers);
+    return SurvivingNodes.isAnswered(CompletableFuture.failedFuture(refusal));
   }
 }

@@ -43,6 +43,7 @@ final class CommitInvariants {
 
   static void check(Commit commit) {
     for (var change : commit.changes()) {
+      CodeInvariant.check(change.object());
       if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)) {
         if (after == null) {
           if (before != null) {

@@ -4,9 +4,12 @@ import static dev.skein.proto.v1.TaskState.TASK_STATE_ASSIGNED;
 import static dev.skein.proto.v1.TaskState.TASK_STATE_RUNNING;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.host.file.ChecksummedFile;
+import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.worker.agent.task.TaskStateMachine;
 import dev.skein.worker.agent.task.TaskStateMachineTest;
 import dev.skein.worker.agent.task.WorkerTask;
@@ -149,5 +152,20 @@ final class FileJournalTest {
     }
 
     assertThat(read().mesh()).containsExactly(service.build());
+  }
+
+  @Test
+  void noCodePassesBetweenThisAgentAndAnOlderOne() throws Exception {
+    var coded = task().status().toBuilder().setErrCode(TaskCode.TASK_CODE_UNCHECKED).build();
+    try (var journal = FileJournal.open(directory)) {
+      journal.saveTask(WorkerTask.idle(task().assignment(), coded, TASK_STATE_RUNNING));
+    }
+    var file = directory.resolve(task().id() + ".task");
+    var saved = AssignedTask.parseFrom(ChecksummedFile.read(file)).toBuilder();
+    assertThat(saved.getTask().getStatus()).isEqualTo(task().status());
+
+    saved.getTaskBuilder().setStatus(coded);
+    ChecksummedFile.write(file, saved.build().toByteArray(), false);
+    assertThat(read().tasks().getFirst().status()).isEqualTo(task().status());
   }
 }

@@ -7,12 +7,12 @@ import static dev.skein.proto.v1.TaskState.TASK_STATE_SHUTDOWN;
 import static dev.skein.proto.v1.TaskState.TASK_STATE_STARTING;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.Healthcheck;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.agent.health.HealthCheck;
 import dev.skein.worker.agent.task.TaskEffect;
@@ -67,12 +67,16 @@ final class HealthTest {
   }
 
   /// Lets the time of the next probe come and answers it.
-  private void probe(boolean healthy, String output) {
+  private void probe(TaskEvent.Probed result) {
     var at = task.wakeAt();
     assertThat(at).isNotNull();
     pass(Duration.between(now, at));
     assertThat(effects).endsWith(TaskEffect.PROBE);
-    on(new TaskEvent.Probed(healthy, output));
+    on(result);
+  }
+
+  private void probe(boolean healthy, String output) {
+    probe(new TaskEvent.Probed(healthy, output));
   }
 
   private void probe(boolean healthy) {
@@ -105,16 +109,18 @@ final class HealthTest {
 
   @Test
   void aCheckThatCannotRunNeitherPassesNorFails() {
-    var reason = ReleasedSentences.UNCHECKED + "allow it";
+    var reason = "allow it";
     for (var expected : List.of(TASK_STATE_STARTING, TASK_STATE_RUNNING)) {
       for (var tries = 0; tries < 30; tries++) {
-        probe(false, reason);
+        probe(new TaskEvent.Probed(false, reason, true));
       }
       assertThat(state()).isEqualTo(expected);
       assertThat(task.status().getErr()).isEqualTo(reason);
+      assertThat(task.status().getErrCode()).isEqualTo(TaskCode.TASK_CODE_UNCHECKED);
       assertThat(effects).containsOnly(TaskEffect.PROBE);
       probe(true);
       assertThat(task.status().getErr()).isEmpty();
+      assertThat(task.status().getErrCodeValue()).isZero();
     }
   }
 

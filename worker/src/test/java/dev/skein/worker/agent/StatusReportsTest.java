@@ -3,6 +3,7 @@ package dev.skein.worker.agent;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.TaskStatusReport;
@@ -177,5 +178,16 @@ final class StatusReportsTest {
 
     assertThat(reports.next(NOW)).isNull();
     assertThat(reports.dueAt()).isNull();
+  }
+
+  @Test
+  void aCodeTravelsBesideTheStatusThatAnOlderLeaderStores() {
+    var failed = status(TaskState.TASK_STATE_FAILED);
+    reports.changed("t1", failed.toBuilder().setErrCode(TaskCode.TASK_CODE_MEMORY_KILL).build());
+
+    var update = next(NOW).getUpdates(0);
+
+    assertThat(update.getErrCode()).isEqualTo(TaskCode.TASK_CODE_MEMORY_KILL);
+    assertThat(update.getStatus()).isEqualTo(failed);
   }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
 import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
@@ -52,6 +53,16 @@ class ReapPlannerTest {
   void aTaskThatNoNodeEverHadIsForgottenWhenItIsNotWanted() {
     world.create(replicated("web", 2)).settle().scale("web", 1).settle();
     assertThat(world.tasks("web")).hasSize(1);
+  }
+
+  @Test
+  void anOrphanLosesTheCodeOfItsFormerError() {
+    var lost = world.nodes("a", "b").create(replicated("web", 1)).work().slot("web", 1);
+    world.report(lost, TaskState.TASK_STATE_RUNNING, TaskCode.TASK_CODE_UNCHECKED, "no check");
+    assertThat(world.task(lost.getId()).getStatus().getErrCodeValue()).isNotZero();
+    world.nodeState(lost.getNodeId(), NodeState.NODE_STATE_DOWN);
+    world.passWorking(ReapPlanner.ORPHAN_AFTER);
+    assertThat(world.task(lost.getId()).getStatus().getErrCodeValue()).isZero();
   }
 
   @Test

@@ -12,7 +12,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
-import dev.skein.model.code.ReleasedSentences;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.FailureAction;
@@ -22,10 +21,13 @@ import dev.skein.proto.v1.ScheduleConcurrency;
 import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.SlotProgress;
+import dev.skein.proto.v1.UpdateCode;
 import dev.skein.proto.v1.UpdateState;
 import dev.skein.state.ChangeSets;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ConvergenceTest {
   private final World world = new World().nodes("a", "b");
@@ -207,13 +209,14 @@ class ConvergenceTest {
     assertIs(CONVERGENCE_STATE_CONVERGED);
   }
 
-  @Test
-  void aUsersRollbackFailsOnlyForThoseWhoWatchAnotherChange() {
+  @ParameterizedTest
+  @CsvSource({"UPDATE_CODE_MANUAL_ROLLBACK, other words", "UPDATE_CODE_UNSPECIFIED, rollback completed: manually requested rollback"})
+  void aUsersRollbackFailsOnlyForThoseWhoWatchAnotherChange(UpdateCode code, String message) {
     var service = world.create(watched(1)).passWorking(ofSeconds(10)).service("web").toBuilder();
     service
         .getUpdateStatusBuilder()
         .setState(UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED)
-        .setMessage("rollback completed: " + ReleasedSentences.MANUAL_ROLLBACK);
+        .setMessageCode(code).setMessage(message);
     world.change(ChangeSets.update(service.build()));
     assertIs(CONVERGENCE_STATE_CONVERGED);
     request.setObserved(Times.proto(ofSeconds(10)));

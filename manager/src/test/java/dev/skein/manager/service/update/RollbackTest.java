@@ -11,6 +11,7 @@ import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateCode;
 import dev.skein.proto.v1.UpdateConfig;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.UpdateState;
@@ -18,6 +19,8 @@ import dev.skein.proto.v1.UpdateStatus;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// What happens to tasks when a service goes back to an earlier specification.
 class RollbackTest {
@@ -93,6 +96,17 @@ class RollbackTest {
     world.fail(world.at("web", 3).getFirst()).passWorking(Duration.ofMinutes(1));
     assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_ROLLBACK_PAUSED);
     assertThat(status().getMessage()).startsWith("rollback paused due to failure");
+    assertThat(status().getMessageCode()).isEqualTo(UpdateCode.UPDATE_CODE_UNSPECIFIED);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"7, UPDATE_CODE_UNSPECIFIED", "8, UPDATE_CODE_AUTOMATIC_ROLLBACK"})
+  void aRollbackKeepsItsCodeWhenItCompletes(int level, UpdateCode code) {
+    world.cluster(5).featureLevel(level).nodes("a").create(web(2, startFirst())).work();
+    world.newArgs("web", "bad").workExcept(RollbackTest::isNew);
+    world.fail(updated().getFirst()).passWorking(Duration.ofMinutes(1));
+    assertThat(status().getMessage()).startsWith("rollback completed: update rolled back");
+    assertThat(status().getMessageCode()).isEqualTo(code);
   }
 
   @Test

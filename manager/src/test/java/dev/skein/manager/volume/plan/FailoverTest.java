@@ -21,9 +21,9 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeCode;
 import dev.skein.proto.v1.RebootState;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
@@ -37,6 +37,8 @@ import java.util.Objects;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// The replica `db.1` runs on node `z`, and has a complete standby on node `a`.
 class FailoverTest {
@@ -153,13 +155,14 @@ class FailoverTest {
     assertThat(byHand().getStandbyId()).isEqualTo(standby().getId());
   }
 
-  @Test
-  void aMachineThatWasShutDownGetsTimeToReturn() {
+  @ParameterizedTest
+  @CsvSource({"NODE_CODE_SHUT_DOWN, other words", "NODE_CODE_UNSPECIFIED, the machine was shut down"})
+  void aMachineThatWasShutDownGetsTimeToReturn(NodeCode code, String message) {
     world.nodeState("z", NODE_STATE_DOWN);
     world.node(
         "z",
         node ->
-            node.setStatus(node.getStatus().toBuilder().setMessage(ReleasedSentences.NODE_SHUT_DOWN)));
+            node.setStatus(node.getStatus().toBuilder().setMessageCode(code).setMessage(message)));
     world.pass(FailoverRules.SHUTDOWN_WAIT.minusSeconds(1));
     assertWaits("it waits for the node");
     world.pass(Duration.ofSeconds(1));

@@ -19,7 +19,6 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.Move;
@@ -36,6 +35,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.proto.v1.VmSupport;
 import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.proto.v1.VolumeJobCode;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
@@ -47,6 +47,8 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class MigrationTest {
   private final VmWorld lab = new VmWorld();
@@ -296,13 +298,16 @@ class MigrationTest {
     assertThat(lab.job().getType()).isEqualTo(VolumeJobType.VOLUME_JOB_TYPE_MOVE);
   }
 
-  @Test
-  void aMachineWaitsUntilTheDeadlineForATargetOrAfterACancellation() {
+  @ParameterizedTest
+  @CsvSource({"VOLUME_JOB_CODE_CANCELLED, other words", "VOLUME_JOB_CODE_UNSPECIFIED, cancelled"})
+  void aMachineWaitsUntilTheDeadlineForATargetOrAfterACancellation(VolumeJobCode code, String message) {
     var task = startBeside(machine("erp"));
     world.nodeState("a", NodeState.NODE_STATE_UNKNOWN);
     drain(Duration.ofMinutes(5), false);
     world.passWorking(Duration.ofMinutes(1)).nodeState("a", NodeState.NODE_STATE_READY).work();
-    lab.fail(lab.job(), ReleasedSentences.CANCELLED);
+    var cancelled = VolumeJobs.failed(lab.job(), message, world.now()).toBuilder();
+    world.change(ChangeSets.update(Kinds.VOLUME_JOB, cancelled.setMessageCode(code).build()));
+    lab.step(cancelled.build());
     world.passWorking(Duration.ofMinutes(3));
     assertThat(lab.jobs()).isEmpty();
     assertThat(world.running("erp")).containsExactly(task);

@@ -18,6 +18,7 @@ import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.service.VolumeJobViews;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
@@ -32,6 +33,7 @@ import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobCode;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
@@ -46,6 +48,8 @@ import java.util.stream.Gatherers;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// The replica `db.1`, which is never restarted, begins on node `z`.
 class VolumeJobPlannerTest {
@@ -248,8 +252,10 @@ class VolumeJobPlannerTest {
     assertThat(job().getMessage()).startsWith("node z is back");
   }
 
-  @Test
-  void aMoveWaitsForTheBudgetAndGivesUpInTheEnd() throws Rejection {
+  @ParameterizedTest
+  @CsvSource({"7, VOLUME_JOB_CODE_UNSPECIFIED", "8, VOLUME_JOB_CODE_AWAITS_REPLICAS"})
+  void aMoveWaitsForTheBudgetAndGivesUpInTheEnd(int level, VolumeJobCode code) throws Rejection {
+    world.featureLevel(level);
     world.update("db", spec -> spec.setMaxUnavailable(1));
     world.drain("a").scale("db", 2).work().scale("db", 1).work();
     world.availability("a", NodeAvailability.NODE_AVAILABILITY_ACTIVE);
@@ -264,13 +270,38 @@ class VolumeJobPlannerTest {
     world.passWorking(Duration.ofMinutes(9));
     assertThat(job().getPhase()).isEqualTo(VOLUME_JOB_PHASE_COPYING);
     assertThat(job().getMessage()).isEqualTo("waiting for the missing replicas of service db");
+    assertThat(job().getMessageCode()).isEqualTo(code);
     world.passWorking(Duration.ofMinutes(1));
     assertThat(job().getPhase()).isEqualTo(VOLUME_JOB_PHASE_FAILED);
+    assertThat(job().getMessageCode()).isEqualTo(VolumeJobCode.VOLUME_JOB_CODE_UNSPECIFIED);
 
     // Both replicas on the node are more than the budget can ever allow.
     world.nodeState(other, NodeState.NODE_STATE_READY).work();
     begin(draft("again", VOLUME_JOB_TYPE_MOVE, target), "z");
     reach(VOLUME_JOB_PHASE_DONE);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"VOLUME_JOB_CODE_AWAITS_REPLICAS, other words", "VOLUME_JOB_CODE_UNSPECIFIED, waiting for the missing replicas of service db"})
+  void aMoveThatGoesOnNoLongerSaysThatItWaits(VolumeJobCode code, String message) throws Rejection {
+    move();
+    var waiting = job().toBuilder().setMessageCode(code).setMessage(message);
+    world.change(ChangeSets.update(Kinds.VOLUME_JOB, waiting.build()));
+    reach(VOLUME_JOB_PHASE_DONE);
+    assertThat(job().getMessage()).isEmpty();
+    assertThat(job().getMessageCode()).isEqualTo(VolumeJobCode.VOLUME_JOB_CODE_UNSPECIFIED);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"7, VOLUME_JOB_CODE_UNSPECIFIED", "8, VOLUME_JOB_CODE_CANCELLED"})
+  void aCancellationHasItsCodeOnceAllManagersKnowCodes(int level, VolumeJobCode code) throws Rejection {
+    world.featureLevel(level);
+    move();
+    var cancelled = VolumeJobRules.cancelled(world.state(), job(), world.now());
+    assertThat(cancelled.getMessage()).isEqualTo("cancelled");
+    assertThat(cancelled.getMessageCode()).isEqualTo(code);
+    assertThat(VolumeJobViews.of(world.state(), cancelled).getJob().getMessageCode())
+        .isEqualTo(VolumeJobCode.VOLUME_JOB_CODE_UNSPECIFIED);
   }
 
   @Test

@@ -8,7 +8,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.google.protobuf.Duration;
 import com.sun.net.httpserver.HttpServer;
 import dev.skein.host.net.Namespace;
-import dev.skein.model.code.ReleasedSentences;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
@@ -296,7 +295,7 @@ final class HealthProberTest {
     assertThat(probe("CMD", "true"))
         .isEqualTo(
             new TaskEvent.Probed(
-                false, ReleasedSentences.UNCHECKED + "allow it, or check by HTTP or TCP"));
+                false, "the health check can't run: allow it, or check by HTTP or TCP", true));
   }
 
   @Test

@@ -21,6 +21,7 @@ import static dev.skein.worker.agent.task.TaskEffect.STOP;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Duration;
+import dev.skein.model.code.MessageCodes;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerSpec;
@@ -28,6 +29,7 @@ import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
@@ -39,6 +41,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 public final class TaskStateMachineTest {
 
@@ -340,6 +344,19 @@ public final class TaskStateMachineTest {
         .contains("out of memory");
     assertThat(on(running, TaskEvent.Exited.of(TaskExit.of(0, false, NOW))).status().getErr())
         .isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"0, true, TASK_CODE_MEMORY_KILL", "137, true, TASK_CODE_MEMORY_KILL", "137, false, TASK_CODE_UNSPECIFIED"})
+  void anExitsCodeAgreesWithItsError(int exit, boolean oomKilled, TaskCode code) {
+    var running = published();
+    var unchecked = running.status().toBuilder().setErrCode(TaskCode.TASK_CODE_UNCHECKED).build();
+    var exited = TaskEvent.Exited.of(TaskExit.of(exit, oomKilled, NOW));
+
+    var status = on(running.withStatus(unchecked), exited).status();
+
+    assertThat(status.getErrCode()).isEqualTo(code);
+    assertThat(MessageCodes.of(status.toBuilder().clearErrCode().build())).isEqualTo(code);
   }
 
   @Test

@@ -180,6 +180,7 @@ class ContainerRuntimeTest {
         .singleElement()
         .asString()
         .contains("out of memory");
+    assertThat(lab.runtime().memoryKillSurvivors()).containsExactly("parent");
     Files.createFile(lab.root("parent").resolve("go"));
     assertThat(ContainerLab.exitOf(parent).message()).isEqualTo("task: finished, out of memory");
 

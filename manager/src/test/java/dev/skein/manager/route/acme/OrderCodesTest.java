@@ -1,0 +1,94 @@
+package dev.skein.manager.route.acme;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.manager.plan.World;
+import dev.skein.manager.route.acme.AcmeFailure.Kind;
+import dev.skein.manager.route.state.CertificateStatus;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.code.MessageCodes;
+import dev.skein.proto.v1.CertificateOrder;
+import dev.skein.proto.v1.OrderCode;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.RouteTls;
+import dev.skein.state.ChangeSets;
+import java.time.Duration;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+final class OrderCodesTest {
+  private static final String HOST = "a.example.com";
+  private static final Duration MINUTE = Duration.ofMinutes(1);
+
+  private final Simulation world = new Simulation(HOST);
+
+  private CertificateOrder order() {
+    return world.certificate(HOST).getOrder();
+  }
+
+  private void failWith(Kind kind, String detail) throws Exception {
+    world.fault = () -> new AcmeFailure(kind, detail);
+    world.run(MINUTE);
+  }
+
+  private void replaceProblem(OrderCode code, String problem) {
+    world.edit(HOST, it -> it.getOrderBuilder().setProblemCode(code).setProblem(problem));
+  }
+
+  @ParameterizedTest
+  @CsvSource({"UNAVAILABLE, down, ORDER_CODE_CA_UNAVAILABLE", "RATE_LIMITED, too many, ORDER_CODE_RATE_LIMITED", "DNS, no answer, ORDER_CODE_DNS_RECORD_MISSING", "INVALID, No TXT record found, ORDER_CODE_DNS_RECORD_MISSING", "INVALID, no answer, ORDER_CODE_UNSPECIFIED"})
+  void aFailuresCodeAgreesWithItsWordsAndEndsWithThem(Kind kind, String detail, OrderCode code) throws Exception {
+    failWith(kind, detail);
+    assertThat(order().getProblemCode()).isEqualTo(code);
+    assertThat(MessageCodes.of(order().toBuilder().clearProblemCode().build())).isEqualTo(code);
+
+    world.fault = () -> null;
+    world.run(Duration.ofDays(1));
+    assertThat(order().getProblem()).isEmpty();
+    assertThat(order().getProblemCodeValue()).isZero();
+  }
+
+  @Test
+  void olderManagersGetNoCode() throws Exception {
+    var cluster = requireNonNull(world.state().cluster()).toBuilder().setFeatureLevel(7);
+    world.propose(ChangeSets.of(world.now, ChangeSets.update(cluster.build()))).get();
+    failWith(Kind.UNAVAILABLE, "down");
+    assertThat(order().getProblem()).startsWith("the CA is unreachable");
+    assertThat(FeatureLevels.beyond(7, order())).isNull();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"ORDER_CODE_CA_UNAVAILABLE, other words", "ORDER_CODE_UNSPECIFIED, the CA is unreachable or out of order (down)"})
+  void theFailuresOfAnOutageAreForgotten(OrderCode code, String problem) throws Exception {
+    failWith(Kind.UNAVAILABLE, "down");
+    replaceProblem(code, problem);
+    var end = world.now.plus(Duration.ofDays(1));
+    world.fault = () -> new AcmeFailure(Kind.RATE_LIMITED, "too many", "", end);
+    world.run(MINUTE.multipliedBy(10));
+    assertThat(order().getProblem()).contains("too many");
+    assertThat(order().getFailures()).isOne();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"ORDER_CODE_RATE_LIMITED, other words", "ORDER_CODE_UNSPECIFIED, a rate limit of the CA is reached (too many)"})
+  void aRequestEndsNoRateLimit(OrderCode code, String problem) throws Exception {
+    failWith(Kind.RATE_LIMITED, "too many");
+    replaceProblem(code, problem);
+    assertThatThrownBy(() -> world.renew(HOST)).hasMessageContaining("no further request");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"ORDER_CODE_DNS_RECORD_MISSING, other words", "ORDER_CODE_UNSPECIFIED, the record of the DNS-01 challenge is not in place"})
+  void aMissingRecordComesWithAdvice(OrderCode code, String problem) throws Exception {
+    var node = World.aNode("n1").toBuilder();
+    node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
+    world.propose(ChangeSets.of(world.now, ChangeSets.create(node.build()))).get();
+    failWith(Kind.DNS, "no answer");
+    replaceProblem(code, problem);
+    var route = Route.newBuilder().setHost(HOST).setTls(RouteTls.ROUTE_TLS_ACME).build();
+    assertThat(CertificateStatus.of(world.state(), route, world.now).problem()).contains("skein route renew");
+  }
+}

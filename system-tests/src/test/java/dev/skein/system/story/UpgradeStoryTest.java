@@ -69,8 +69,9 @@ final class UpgradeStoryTest {
     for (var node : CLUSTER.nodes()) {
       restart(node, earlier);
     }
-    // Daemons restart long before their nodes count as down, which would move their tasks.
-    CLUSTER.init(first, "--snapshot-interval", "20", "--dispatcher-heartbeat", "20s");
+    // A node that counts as down loses its tasks. It gets two heartbeats, and a starved manager
+    // needs most of a minute to restart.
+    CLUSTER.init(first, "--snapshot-interval", "20", "--dispatcher-heartbeat", "1m");
     CLUSTER.join(second, first, "manager");
     CLUSTER.join(last, first, "manager");
     CLUSTER.join(worker, first, "worker");
@@ -127,8 +128,13 @@ final class UpgradeStoryTest {
 
   private void handOverTo(TestNode leader) throws Exception {
     // An earlier release does not repeat a hand-over that has lost its election.
-    Await.soon("the leader changes", () -> first.cli().ok("node", "lead", leader.name()));
-    CLUSTER.awaitReady(4, 3);
+    Await.soon(
+        leader.name() + " leads",
+        () -> {
+          first.cli().ok("node", "lead", leader.name());
+          CLUSTER.awaitReady(4, 3);
+          assertThat(CLUSTER.leader()).isSameAs(leader);
+        });
   }
 
   @Test

@@ -36,6 +36,14 @@ public final class Answers {
   private static final List<String> REPORTS =
       List.of("/info", "/version", "/skein/v1/node", "/skein/v1/state", "/system/df");
 
+  /// The parts of the reports whose presence depends on the machine.
+  private static final List<String> OF_THE_MACHINE =
+      List.of(
+          "/info.Warnings[]",
+          "/info.Runtimes.",
+          "/system/df.Images[]",
+          "/skein/v1/node.Description.Interfaces");
+
   private static final Pattern TYPE = Pattern.compile("(?m)^# TYPE (\\w+) (\\w+)$");
   private static final Pattern SERIES = Pattern.compile("(?m)^(\\w+)\\{(.*)} ");
   private static final Pattern LABEL = Pattern.compile("(\\w+)=\"[^\"]*\"");
@@ -97,10 +105,7 @@ public final class Answers {
     for (var route : REPORTS) {
       client.find(route).ifPresent(json -> JsonEntries.types(route, json).forEach(entries::add));
     }
-    // The warnings, the runtimes and containerd's images depend on the machine.
-    for (var start : List.of("/info.Warnings[]", "/info.Runtimes.", "/system/df.Images[]")) {
-      entries.removeIf(entry -> entry.startsWith(start));
-    }
+    entries.removeIf(entry -> OF_THE_MACHINE.stream().anyMatch(entry::startsWith));
     return entries;
   }
 

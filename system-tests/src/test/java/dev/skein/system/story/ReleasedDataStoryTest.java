@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.skein.cli.dev.DevNode;
+import dev.skein.host.file.FileTree;
 import dev.skein.system.client.Http;
 import dev.skein.system.client.Tasks;
 import dev.skein.system.released.Answers;
@@ -231,6 +232,11 @@ final class ReleasedDataStoryTest {
 
   private void start(TestNode... nodes) throws Exception {
     for (var node : nodes) {
+      var containers = node.data().resolve("worker/container");
+      if (!ROOT && Files.exists(containers)) {
+        // A node that has used containerd insists on it, and only root has one here.
+        FileTree.delete(containers);
+      }
       node.launch();
       started.add(node);
     }

@@ -48,6 +48,10 @@ public final class InMemoryStore implements ClusterStore {
   public ClusterState commit(ChangeSet set) {
     ChangeSets.requireWithinLimits(set);
     var level = FeatureLevels.level(state().cluster());
+    // The set that raises the level may use it: all managers know that level by then.
+    for (var change : set.getChangesList()) {
+      level = Math.max(level, change.getUpdate().getCluster().getFeatureLevel());
+    }
     var newer = level < FeatureLevels.PROGRAM ? FeatureLevels.beyond(level, set) : null;
     if (newer != null) {
       throw new IllegalStateException(newer + " is beyond the cluster's feature level " + level);

@@ -14,15 +14,18 @@ import java.nio.file.StandardOpenOption;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class StackCommandsTest {
+  private static final String STACKS = "GET /skein/v1/stacks";
   private static final String DEPLOY = "POST /skein/v1/stacks/shop/deploy";
   private static final String STATUS = "GET /skein/v1/stacks/shop/status?revision=";
   private static final String DIGEST = "sha256:" + "a".repeat(64);
@@ -250,7 +253,8 @@ class StackCommandsTest {
 
     assertThat(skein.requestLines())
         .filteredOn(line -> !line.startsWith("GET /services"))
-        .containsExactly("GET /distribution/registry.example/db:latest/json", DEPLOY);
+        .containsExactly(
+            STACKS, "GET /distribution/registry.example/db:latest/json", DEPLOY);
     assertThat(skein.body(DEPLOY))
         .contains("\"Only\":[\"shop_db\"]", "\"Password\":\"own\"")
         .doesNotContain("hub");
@@ -272,9 +276,75 @@ class StackCommandsTest {
   void anUnchangedTagKeepsItsDigestWithoutARegistry() {
     var old = runningWithAnOldDigest();
     skein.on("GET /skein/v1/images", "{}");
-    assertThat(stack("deploy", "-d").code()).isZero();
-    assertThat(skein.requestLines()).noneMatch(line -> line.contains("/distribution/web"));
+    skein.refuse("GET /distribution/web", 500, "connection refused");
+    var result = stack("deploy", "-d");
+    assertThat(result.code()).isZero();
+    assertThat(result.err()).isEmpty();
     assertThat(skein.body(DEPLOY)).contains(old, "db:latest@" + DIGEST);
+  }
+
+  @Test
+  void pullNeverAsksNoRegistry() {
+    runningWithAnOldDigest();
+    assertThat(stack("deploy", "-d", "--pull=never").code()).isZero();
+    assertThat(skein.requestLines()).noneMatch(line -> line.contains("/distribution/"));
+  }
+
+  @Test
+  @Timeout(20)
+  void aSilentRegistryDoesNotHoldUpADeployment() {
+    var old = runningWithAnOldDigest();
+    var answer = new CompletableFuture<Answer>();
+    skein.on("GET /skein/v1/images", "{}").on("GET /distribution/web", answer::join);
+    try {
+      var result = stack("deploy", "-d");
+      assertThat(result.code()).isZero();
+      assertThat(result.err()).contains("whether these tags have moved: web:2");
+      assertThat(skein.body(DEPLOY)).contains(old);
+    } finally {
+      answer.complete(Answer.json(500, "{}"));
+    }
+  }
+
+  /// An older daemon lists the level 0.
+  @ParameterizedTest
+  @CsvSource({
+    "6, 8, deploy, --detach,                '',                   true",
+    "6, 8, diff,   --format=json,           '',                   true",
+    "6, 8, diff,   --resolve-image=changed, '',                   false",
+    "6, 8, deploy, --detach,                pull_policy: missing, false",
+    "7, 8, deploy, --detach,                '',                   false",
+    "7, 8, diff,   --format=json,           '',                   false",
+    "7, 8, deploy, --detach,                pull_policy: always,  true",
+    "0, 6, deploy, --detach,                '',                   true",
+    "0, 7, deploy, --detach,                '',                   false"
+  })
+  void aMovedTagIsEitherFollowedOrNamed(
+      int listed, int cluster, String command, String flag, String key, boolean follows)
+      throws IOException {
+    Files.writeString(
+        project.resolve("compose.yaml"),
+        "{name: shop, services: {web: {image: 'web:2', %s}}}".formatted(key));
+    var old = runningWithAnOldDigest();
+    skein.on("GET /skein/v1/images", "{}");
+    skein.on(STACKS, "{\"Stacks\": [{\"Name\": \"shop\", \"DefaultsLevel\": " + listed + "}]}");
+    skein.on("GET /info", "{\"Swarm\": {\"Cluster\": {\"FeatureLevel\": " + cluster + "}}}");
+
+    var result = stack(command, flag);
+
+    assertThat(result.code()).as(result.err()).isZero();
+    assertThat(skein.body(DEPLOY)).contains(follows ? "web:2@" + DIGEST : old);
+    assertThat(skein.body(DEPLOY).contains("\"DefaultsLevel\":" + listed)).isEqualTo(listed > 0);
+    var warning = "web:2 has moved to sha256:aaaaaaaaaaaa, but service shop_web keeps sha256:bbb";
+    assertThat(result.err().contains(warning)).as(result.err()).isEqualTo(!follows);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"6, 1", "7, 2"})
+  void anOlderStackRestartsAllButItsSetUpStepsAfterExitCodeZero(int level, int runOnce) {
+    skein.on(STACKS, "{\"DefaultsLevel\": " + level + "}");
+    assertThat(stack("deploy", "-d").code()).isZero();
+    assertThat(skein.body(DEPLOY).split("on-failure", -1)).hasSize(runOnce + 1);
   }
 
   @ParameterizedTest

@@ -10,6 +10,7 @@ import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Change;
@@ -55,8 +56,8 @@ public final class RestoredState {
   public static Cluster cluster(
       ClusterBackup backup, RestoreRequest request, Instant now, SecureRandom random) {
     var cluster =
-        Objects.requireNonNull(backup.state().cluster()).toBuilder()
-            .setFeatureLevel(FeatureLevels.PROGRAM)
+        KeptDefaults.raised(
+                Objects.requireNonNull(backup.state().cluster()), FeatureLevels.PROGRAM, now)
             .clearUpgrade()
             .clearReboot()
             .clearBackupStatus();

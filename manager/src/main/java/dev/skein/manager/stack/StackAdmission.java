@@ -16,11 +16,14 @@ import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.model.access.Principals;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.RollbackStackRequest;
@@ -95,7 +98,7 @@ public final class StackAdmission {
     var name = request.getName();
     var stack = StackRevisions.withCompleted(state, withAuths(storedOrNew(state, name), request));
     requireNotRemoved(state, stack);
-    var renewed = ExpiringStacks.renewed(state, stack, request, now);
+    var renewed = withDefaults(state, ExpiringStacks.renewed(state, stack, request, now), request);
     var problems = new StackErrors();
     var timeout =
         request.hasTimeout() ? Times.duration(request.getTimeout()) : StackRevisions.TIMEOUT;
@@ -308,6 +311,19 @@ public final class StackAdmission {
           "the cluster has its limit of %d stacks: remove some first", Kinds.STACK.limit());
     }
     return stack.build();
+  }
+
+  private static Stack withDefaults(ClusterState state, Stack stack, DeployStackRequest request)
+      throws Rejection {
+    var level = request.getDefaultsLevel();
+    if (level != 0 && level != KeptDefaults.FORMER && level != KeptDefaults.CURRENT) {
+      throw invalid(
+          "invalid DefaultsLevel %s: use %d or %d",
+          Integer.toUnsignedString(level), KeptDefaults.FORMER, KeptDefaults.CURRENT);
+    }
+    return level == 0 || FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE
+        ? stack
+        : stack.toBuilder().setDefaultsLevel(level).build();
   }
 
   /// Earlier logins stay, for the images that a rollback brings back.

@@ -4,6 +4,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
@@ -27,7 +28,9 @@ public final class StackViews {
   public static StackList list(ReadScope scope) {
     var state = scope.state();
     var stacks = new TreeMap<String, StackSummary.Builder>();
-    Function<String, StackSummary.Builder> named = name -> StackSummary.newBuilder().setName(name);
+    var oldest = KeptDefaults.ofOldest(state.cluster());
+    Function<String, StackSummary.Builder> named =
+        name -> StackSummary.newBuilder().setName(name).setDefaultsLevel(oldest);
     Stacks.counts(state, Kinds.SERVICE)
         .forEach((name, count) -> stacks.computeIfAbsent(name, named).setServices(count));
     for (var stack : state.objects(Kinds.STACK).values()) {
@@ -39,9 +42,10 @@ public final class StackViews {
       summary
           .setRevision(latest.getNumber())
           .setState(latest.getState())
+          .setDefaultsLevel(KeptDefaults.of(state.cluster(), stack))
           .setUpdatedAt(stack.getUpdatedAt());
     }
-    var list = StackList.newBuilder();
+    var list = StackList.newBuilder().setDefaultsLevel(KeptDefaults.ofNew(state.cluster()));
     stacks.keySet().removeIf(name -> !scope.seesStack(name));
     stacks.values().forEach(list::addStacks);
     return list.build();

@@ -131,7 +131,8 @@ class StackAdmissionTest extends StackWorld {
     world.passWorking(ofSeconds(10));
     var task = task("web").getId();
     assertThat(StackViews.list(ReadScope.all(world.state())).getStacksList())
-        .containsExactly(StackSummary.newBuilder().setName("shop").setServices(1).build());
+        .containsExactly(
+            StackSummary.newBuilder().setName("shop").setServices(1).setDefaultsLevel(7).build());
 
     entry("added");
     assertThat(lines(deployed())).containsExactly("CREATE added");

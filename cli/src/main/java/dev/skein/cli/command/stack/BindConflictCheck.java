@@ -61,10 +61,11 @@ final class BindConflictCheck {
   }
 
   /// Converts a project so that its relative binds find the volumes that the cluster has.
-  ConvertedStack convert(ComposeProject project, Diagnostics problems) throws IOException {
-    return problems.errors().isEmpty() && ConvertedStack.hasRelativeBinds(project)
-        ? ConvertedStack.of(project, problems, ask(query()))
-        : ConvertedStack.of(project, problems);
+  ConvertedStack convert(ComposeProject project, Diagnostics problems, int defaultsLevel)
+      throws IOException {
+    var asks = problems.errors().isEmpty() && ConvertedStack.hasRelativeBinds(project);
+    var report = asks ? ask(query()) : BindReport.getDefaultInstance();
+    return ConvertedStack.of(project, problems, report, defaultsLevel);
   }
 
   /// Finds out what these shipments would change.

@@ -183,6 +183,23 @@ final class DeploymentImagePinner {
     names.retainAll(needed);
   }
 
+  /// Starts to look up the tags whose digests [#resolve] has kept.
+  MovedTagCheck checkKeptTags() {
+    var all = new ArrayList<MovedTagCheck.Kept>();
+    for (var spec : deployed()) {
+      var pin = keptPins.get(spec.getName());
+      if (pin != null) {
+        all.add(new MovedTagCheck.Kept(spec.getName(), image(spec), pin.getDigest()));
+      }
+    }
+    return new MovedTagCheck(
+        all,
+        tag -> {
+          var own = context.client();
+          return () -> lookUp(own, tag).getDigest();
+        });
+  }
+
   /// The digest and the platforms with which a service runs.
   static StoredImage pinOf(ServiceSpec running) {
     return digest(ImageName.parse(image(running)).digest()).toBuilder()

@@ -8,13 +8,16 @@ import dev.skein.cli.compose.read.ComposeOptions;
 import dev.skein.common.file.TextFile;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.service.RuntimeKind;
+import dev.skein.proto.v1.BindReport;
 import dev.skein.proto.v1.ComposeResult;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.PastedCompose;
 import dev.skein.proto.v1.StackContent;
 import dev.skein.proto.v1.StoredImage;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Optional;
 
 /// The daemon's [ComposeReader]: `skein stack deploy` for a project of two texts.
@@ -30,14 +33,19 @@ public final class PastedProject {
     var problems = new Diagnostics(ALLOWANCE);
     var request =
         DeployStackRequest.newBuilder().setName(target.stack()).setPrune(pasted.getPrune());
+    var level = target.defaultsLevel();
+    var unchanged = new ArrayList<MovedTagCheck.Kept>();
     try {
       var file = TextFile.read(pasted.getFileBytes().newInput(), "compose.yaml");
       var variables = TextFile.read(pasted.getVariablesBytes().newInput(), ".env");
       var project =
           ComposeFiles.load(ComposeOptions.pasted(target.stack(), file, variables), problems);
-      var conversion = project == null ? null : ConvertedStack.of(project, problems);
+      var conversion =
+          project == null
+              ? null
+              : ConvertedStack.of(project, problems, BindReport.getDefaultInstance(), level);
       if (project != null && conversion != null && problems.errors().isEmpty()) {
-        request.setContent(pinned(conversion, target));
+        request.setContent(pinned(conversion, target, unchanged)).setDefaultsLevel(level);
         for (var key : project.inactive()) {
           request.addInactive(ConvertedStack.serviceName(target.stack(), key));
         }
@@ -52,11 +60,20 @@ public final class PastedProject {
     }
     result.addAllErrors(ComposeFlags.shown(problems.errors()));
     result.addAllWarnings(ComposeFlags.shown(problems.warnings()));
+    // The user reads the warnings beside the difference, before confirming it.
+    if (!pasted.hasShown()) {
+      try (var tags = new MovedTagCheck(unchanged, target.digestCall())) {
+        result.addAllWarnings(tags.warnings());
+      }
+    }
     return request.build();
   }
 
   /// A service keeps its digest as in the command, unless the cluster has an image with that tag.
-  private static StackContent pinned(ConvertedStack conversion, ComposeReader.Target target) {
+  ///
+  /// @param unchanged takes the services that keep their digests
+  private static StackContent pinned(
+      ConvertedStack conversion, ComposeReader.Target target, List<MovedTagCheck.Kept> unchanged) {
     var kept = new DigestKeepPolicy(target.running(), conversion.pullPeriods(), target.now());
     var found = new HashMap<String, Optional<StoredImage>>();
     var content = conversion.content().toBuilder();
@@ -65,6 +82,10 @@ public final class PastedProject {
       var name = DigestKeepPolicy.image(wanted);
       if (RuntimeKind.of(wanted.getTaskTemplate()).hasImage() && ImageName.isValid(name)) {
         var source = target.isStored().test(name) ? null : kept.source(wanted);
+        if (source != null) {
+          var digest = DeploymentImagePinner.pinOf(source).getDigest();
+          unchanged.add(new MovedTagCheck.Kept(wanted.getName(), name, digest));
+        }
         DeploymentImagePinner.pin(
             service.getSpecBuilder().getTaskTemplateBuilder(),
             source == null

@@ -116,12 +116,18 @@ final class StackDeployCommands {
         ComposeFiles.load(ComposeFlags.options(context, arguments, given, chosen), problems);
     var binds =
         new BindConflictCheck(context, arguments, client, project == null ? "" : project.name());
-    var conversion = project == null ? null : binds.convert(project, problems);
+    var defaults =
+        project == null || !problems.errors().isEmpty()
+            ? StackDefaults.UNKNOWN
+            : StackDefaults.of(client, project.name());
+    var conversion = project == null ? null : binds.convert(project, problems, defaults.level());
     ComposeFlags.report(context, problems);
     var stack = requireNonNull(project).name();
     var request =
         NetworkFallback.fitted(
-            request(arguments, project, requireNonNull(conversion), chosen), client, context::warn);
+            defaults.noted(request(arguments, project, requireNonNull(conversion), chosen)),
+            client,
+            context::warn);
     if (words.size() == 1 && !arguments.has("compose-file") && !arguments.has("file")) {
       refuseServiceAsStack(client, project, request);
     }
@@ -131,14 +137,26 @@ final class StackDeployCommands {
     binds.preview(images.binds());
     binds.judge(dryRun);
     images.resolve();
-    if (dryRun) {
-      return ChangePrinter.preview(
-          context,
-          arguments,
-          stack,
-          send(client, images.asTheyWouldBe().setDryRun(true)),
-          binds.changed());
+    try (var tags = images.checkKeptTags()) {
+      int code;
+      if (dryRun) {
+        var answer = send(client, images.asTheyWouldBe().setDryRun(true));
+        code = ChangePrinter.preview(context, arguments, stack, answer, binds.changed());
+      } else {
+        var begun = begin(client, request, images, binds);
+        code = follow(context, arguments, client, request, begun, problems);
+      }
+      tags.warnings().forEach(context::warn);
+      return code;
     }
+  }
+
+  private static DeployStackResponse begin(
+      EngineClient client,
+      DeployStackRequest request,
+      DeploymentImagePinner images,
+      BindConflictCheck binds)
+      throws IOException {
     if (images.needPublishing() || request.hasExpiresAfter() || request.hasCheckpointKeep()) {
       // A build takes long, and moves a tag: first let the leader find the request's errors.
       var tried = send(client, images.unpublished().setDryRun(true));
@@ -148,7 +166,18 @@ final class StackDeployCommands {
     }
     var published = images.published();
     binds.announce(published);
-    var begun = send(client, published);
+    return send(client, published);
+  }
+
+  private static int follow(
+      CommandContext context,
+      Arguments arguments,
+      EngineClient client,
+      DeployStackRequest request,
+      DeployStackResponse begun,
+      Diagnostics problems)
+      throws IOException {
+    var stack = request.getName();
     if (begun.getChangesList().stream().anyMatch(StackDeployCommands::mayAddMounts)) {
       problems.notes().forEach(note -> context.printError(HumanUnits.capital(note) + "."));
     }

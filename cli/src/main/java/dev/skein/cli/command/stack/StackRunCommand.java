@@ -19,6 +19,7 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.Terminal;
 import dev.skein.cli.progress.Poller;
 import dev.skein.common.time.GoDuration;
+import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.CreatedExec;
@@ -146,7 +147,9 @@ final class StackRunCommand {
         ComposeFlags.options(context, arguments, target.stack(), List.of(target.service()));
     var project = ComposeFiles.load(options, problems);
     var binds = new BindConflictCheck(context, arguments, client, target.stack());
-    var conversion = project == null ? null : binds.convert(project, problems);
+    // In a stack that follows its tags too, a run takes the image that is deployed.
+    var conversion =
+        project == null ? null : binds.convert(project, problems, KeptDefaults.CURRENT);
     if (conversion == null || !problems.errors().isEmpty()) {
       ComposeFlags.report(context, problems);
     }

@@ -6,6 +6,7 @@ import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.image.BindImage;
 import dev.skein.cli.image.BuildSpec;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
+import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.proto.v1.BindReport;
 import dev.skein.proto.v1.StackContent;
 import java.time.Duration;
@@ -35,12 +36,14 @@ public record ConvertedStack(
   /// Converts a project to the stack of its name. The result is incomplete if `problems` then has
   /// errors.
   public static ConvertedStack of(ComposeProject project, Diagnostics problems) {
-    return of(project, problems, BindReport.getDefaultInstance());
+    return of(project, problems, BindReport.getDefaultInstance(), KeptDefaults.CURRENT);
   }
 
   /// The same for a cluster that may have volumes of the project's relative binds.
+  ///
+  /// @param defaultsLevel the level whose [defaults][KeptDefaults] the stack keeps
   public static ConvertedStack of(
-      ComposeProject project, Diagnostics problems, BindReport cluster) {
+      ComposeProject project, Diagnostics problems, BindReport cluster, int defaultsLevel) {
     var root = ComposeKey.root(project, problems);
     // The number of services is checked first, because some rules compare all pairs of services.
     var services = root.get("services");
@@ -51,7 +54,7 @@ public record ConvertedStack(
               + " services: split the project");
       return new ConvertedStack(StackContent.getDefaultInstance(), List.of(), List.of(), Map.of());
     }
-    return new ProjectConverter(new StackNamespace(project), root, cluster).convert();
+    return new ProjectConverter(new StackNamespace(project), root, cluster, defaultsLevel).convert();
   }
 
   public static boolean hasRelativeBinds(ComposeProject project) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import dev.skein.api.backend.ComposeReader;
+import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.proto.v1.ComposeResult;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DeployStackRequest;
@@ -37,18 +38,21 @@ class PastedProjectTest {
   private final List<String> lookedUp = new ArrayList<>();
   private ComposeResult.Builder result = ComposeResult.newBuilder();
   private String digest = OLD;
+  private int defaultsLevel = KeptDefaults.CURRENT;
 
   private DeployStackRequest read(String file, String variables) {
     result = ComposeResult.newBuilder();
     var target =
         new ComposeReader.Target(
             "shop",
+            defaultsLevel,
             running,
             stored::contains,
             name -> {
               lookedUp.add(name);
               return Optional.of(StoredImage.newBuilder().setDigest(digest).build());
             },
+            _ -> () -> digest,
             Instant.EPOCH);
     var pasted = PastedCompose.newBuilder().setFile(file).setVariables(variables);
     return PastedProject.read(pasted.build(), target, result);
@@ -84,6 +88,22 @@ class PastedProjectTest {
     assertThat(request.getInactiveList()).containsExactly("shop_tool");
     assertThat(result.getWarningsList())
         .anyMatch(each -> each.matches("compose.yaml:5: .*HOME is not set.*"));
+  }
+
+  @Test
+  void aMovedTagIsFollowedOrNamedAsInTheCommand() {
+    var file = "services: {web: {image: web}}";
+    running.add(read(file, "").getContent().getServices(0).getSpec());
+    digest = NEW;
+
+    assertThat(containers(read(file, "")).getFirst().getImage()).endsWith(OLD);
+    assertThat(result.getWarningsList()).singleElement().asString().contains("has moved");
+
+    defaultsLevel = KeptDefaults.FORMER;
+    var request = read(file, "");
+    assertThat(containers(request).getFirst().getImage()).endsWith(NEW);
+    assertThat(request.getDefaultsLevel()).isEqualTo(KeptDefaults.FORMER);
+    assertThat(result.getWarningsList()).isEmpty();
   }
 
   /// `FILE` exists, and would do for the key. `FOLDER` holds it.

@@ -11,16 +11,19 @@ import dev.skein.api.http.ErrorResponses;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.common.time.Times;
+import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.image.RegistryAuths;
 import dev.skein.proto.v1.ComposeResult;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.Filter;
+import dev.skein.proto.v1.ListStacksRequest;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.PastedCompose;
 import dev.skein.proto.v1.StoredImage;
 import dev.skein.state.StoredImages;
 import dev.skein.state.Tenant;
+import io.grpc.Context;
 import io.grpc.StatusException;
 import java.time.Duration;
 import java.time.Instant;
@@ -28,6 +31,7 @@ import java.time.InstantSource;
 import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.Callable;
 import java.util.concurrent.Semaphore;
 
 /// Deploys a pasted Compose file: reads it on this manager, and sends the leader what the command
@@ -104,13 +108,22 @@ public record ComposeEndpoints(
     var filter = Filter.newBuilder().setName("label").addValues(Tenant.LABEL + "=" + stack).build();
     var services = control.list(ObjectKind.OBJECT_KIND_SERVICE, List.of(filter), false);
     var state = registry.cluster().newest();
+    var stacks = control.call().listStacks(ListStacksRequest.getDefaultInstance());
+    var level = KeptDefaults.listed(stacks, stack);
     var deadline = clock.instant().plus(LOOKUP_TIME);
     return new ComposeReader.Target(
         stack,
+        level > 0 ? level : KeptDefaults.ofNew(state.cluster()),
         services.getObjectsList().stream().map(each -> each.getService().getSpec()).toList(),
         image -> StoredImages.find(state, ImageName.parse(image)) != null,
         image -> lookUp(image, deadline, result),
+        this::digestCall,
         now);
+  }
+
+  private Callable<String> digestCall(String image) {
+    Callable<String> call = () -> registry.resolve(image, RegistryAuths.NONE).getDigest();
+    return Context.current().wrap(call);
   }
 
   private Optional<StoredImage> lookUp(

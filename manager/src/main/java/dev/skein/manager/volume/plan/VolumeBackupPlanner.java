@@ -11,10 +11,12 @@ import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.BackupSettings;
 import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
@@ -30,6 +32,8 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// Begins the backups of volumes when they are due. The state keeps each replica's latest backup,
 /// so no due time has two backups under any leader, and all missed times together get one backup.
@@ -125,8 +129,12 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
             .addAllVolumes(group.volumes())
             .addAllClaims(group.claims())
             .setBackup(config.toBuilder().setConsistency(consistency));
+    var users = VolumeBackupStates.users(state, group);
+    if (needsFormerLimit(state.cluster(), users)) {
+      job.setBackup(BackupSettings.withFormerLimit(job.getBackup()));
+    }
     var settings =
-        VolumeBackupStates.users(state, group).stream()
+        users.stream()
             .map(Service::getSpec)
             .filter(ServiceSpec::hasVolumeBackup)
             .map(ServiceSpec::getVolumeBackup);
@@ -145,5 +153,12 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
           .setConsistency(consistency);
     }
     return job;
+  }
+
+  /// While the whole cluster has the former defaults, the node applies the limit by itself. A
+  /// volume that no service uses may be as old as the cluster.
+  private static boolean needsFormerLimit(@Nullable Cluster cluster, List<Service> users) {
+    var oldest = users.stream().mapToInt(user -> KeptDefaults.of(cluster, user)).min();
+    return oldest.orElse(KeptDefaults.ofOldest(cluster)) < KeptDefaults.ofNew(cluster);
   }
 }

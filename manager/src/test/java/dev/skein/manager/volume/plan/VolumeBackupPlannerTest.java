@@ -13,11 +13,17 @@ import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.cluster.KeptDefaults;
+import dev.skein.model.volume.BackupSettings;
+import dev.skein.proto.v1.BackupConsistency;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
 import dev.skein.state.Kinds;
@@ -25,6 +31,8 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// The schedule of backups, and what [VolumeBackupStates] says of them.
 class VolumeBackupPlannerTest {
@@ -86,6 +94,44 @@ class VolumeBackupPlannerTest {
     assertThat(new VolumeBackupStates(world.state(), world.now()).all())
         .map(VolumeBackupStates.Status::last)
         .containsExactly(world.now());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"6, PT5M, PT6H", "7, PT10S, PT2M"})
+  void aScheduleKeepsThePauseLimitOfItsRelease(int level, String freeze, String stop) {
+    world.change(ChangeSets.update(cluster().toBuilder().setFeatureLevel(level).build()));
+    var stopping = hourly("stopping", "b");
+    stopping.getVolumeBackupBuilder().setConsistency(BackupConsistency.BACKUP_CONSISTENCY_STOP);
+    world.create(hourly("freezing", "a")).create(stopping).work().pass(ofHours(1));
+    assertThat(limits()).containsExactlyInAnyOrder("freezing " + freeze, "stopping " + stop);
+    finish();
+
+    var raised = KeptDefaults.raised(cluster(), FeatureLevels.PROGRAM, world.now());
+    world.change(ChangeSets.update(raised.build()));
+    world.pass(ofMinutes(1)).create(hourly("new", "c")).work().pass(ofHours(1));
+    assertThat(limits())
+        .containsExactlyInAnyOrder("freezing " + freeze, "stopping " + stop, "new PT10S");
+  }
+
+  @Test
+  void aPauseLimitThatIsGivenWinsOverTheFormerOne() {
+    var config = hourly("db", "data").getVolumeBackupBuilder();
+    config.getPauseLimitBuilder().setSeconds(3);
+    assertThat(BackupSettings.withFormerLimit(config.build())).isEqualTo(config.build());
+  }
+
+  private Cluster cluster() {
+    return Objects.requireNonNull(world.state().cluster());
+  }
+
+  /// The limits that a node applies to the running backups.
+  private List<String> limits() {
+    var order = VolumeOrder.newBuilder().setRestartsEarly(cluster().getFeatureLevel() >= 7);
+    return jobs().stream()
+        .filter(job -> !VolumeJobs.isFinished(job))
+        .map(job -> BackupSettings.orderedJob(order.setJob(job).build()))
+        .map(job -> job.getBackupService() + " " + BackupSettings.pauseLimit(job.getBackup()))
+        .toList();
   }
 
   @Test

@@ -71,7 +71,7 @@ public final class ResticBackups implements BackupEngine {
   @Override
   public VolumeReport backUp(VolumeOrder order, Path volumes, Consumer<VolumeProgress> progress)
       throws IOException, InterruptedException {
-    var job = order.getJob();
+    var job = BackupSettings.orderedJob(order);
     var found = drafts.remove(job.getVolumes(0));
     var earlier = found != null && found.jobId.equals(job.getId()) ? found : null;
     var limit = BackupSettings.pauseLimit(job.getBackup());

@@ -59,6 +59,7 @@ public final class ProgramSurface {
     var metrics = classes.values().stream().flatMap(List::stream).filter(METRIC.asMatchPredicate());
     return Map.of(
         "commands.txt", CommandSurface.entries(),
+        DefaultSurface.FILE, DefaultSurface.entries(classes.keySet()),
         "routes.txt", routes(),
         "protobuf.txt", messages.protobuf(),
         "json.txt", messages.json(),
@@ -67,7 +68,7 @@ public final class ProgramSurface {
   }
 
   /// The program's classes, each with its string constants.
-  private static Map<String, List<String>> classes() throws IOException {
+  static Map<String, List<String>> classes() throws IOException {
     var classes = new TreeMap<String, List<String>>();
     for (var entry : System.getProperty("java.class.path").split(File.pathSeparator, -1)) {
       var path = Path.of(entry);

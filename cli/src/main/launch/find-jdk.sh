@@ -26,6 +26,13 @@ find_jdk() {
 # As find_jdk, but ends the script if there is none.
 need_jdk() {
   find_jdk && return
-  echo "skein: needs a JDK 25 and found none: install one (the package temurin-25-jdk, or 'brew install openjdk@25'), or set SKEIN_JAVA_HOME" >&2
+  install='curl -s https://get.sdkman.io | bash && . ~/.sdkman/bin/sdkman-init.sh && sdk install java 25-tem'
+  ! command -v brew >/dev/null 2>&1 || install='brew install openjdk@25'
+  ! command -v dnf >/dev/null 2>&1 || install='sudo dnf install java-25-openjdk-devel'
+  # Debian 12 has neither package.
+  for package in temurin-25-jdk openjdk-25-jdk-headless; do
+    ! apt-cache show "$package" >/dev/null 2>&1 || install="sudo apt-get install $package"
+  done
+  echo "skein: needs a JDK 25 and found none: install one, or set SKEIN_JAVA_HOME. To install one: $install" >&2
   exit 1
 }

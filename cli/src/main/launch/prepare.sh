@@ -11,9 +11,10 @@ here=$(cd "$(dirname "$0")" && pwd)
 . "$here/find-jdk.sh"
 . "$here/jvm-flags.sh"
 
-rm -f "$target/launch.sh"
 need_jdk
-sh "$here/release.sh" >"$target/release"
+# Tests may be using the program meanwhile.
+sh "$here/release.sh" >"$target/release.tmp"
+mv "$target/release.tmp" "$target/release"
 
 # A library is converted only after Maven has copied it, because each conversion starts a JVM.
 converted=$target/.converted

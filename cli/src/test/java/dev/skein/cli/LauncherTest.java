@@ -240,22 +240,16 @@ class LauncherTest {
     Files.writeString(
         finder, Files.readString(finder).replace("/usr/lib/jvm/*25* /opt/*jdk*25*", ""));
     Files.delete(jdk.resolve("bin/java"));
-    Result result =
-        run(
-            checkout.resolve("skein"),
-            Map.of(
-                "PATH",
-                tools.toString(),
-                "JAVA_HOME",
-                "",
-                "HOME",
-                directory.toString(),
-                "SKEIN_NO_BUILD",
-                "1"),
-            "version");
+    var bare = Map.of("PATH", tools.toString(), "JAVA_HOME", "", "HOME", directory.toString(), "SKEIN_NO_BUILD", "1");
+    Result result = run(checkout.resolve("skein"), bare, "version");
     assertThat(result.code()).isEqualTo(1);
     assertThat(result.output())
         .startsWith("skein: needs a JDK 25 and found none: install one")
+        .contains("sdk install java 25")
         .hasLineCount(1);
+
+    script(tools.resolve("apt-cache"), "[ \"$2\" = openjdk-25-jdk-headless ]");
+    assertThat(run(checkout.resolve("skein"), bare, "version").output())
+        .endsWith(": sudo apt-get install openjdk-25-jdk-headless\n");
   }
 }

@@ -15,7 +15,7 @@ public final class Launcher {
       if (Files.isExecutable(script) && Files.exists(at.resolve("pom.xml"))) {
         if (!Files.exists(at.resolve("cli/target/launch.sh"))) {
           throw new AssertionError(
-              "the program is not packaged: run the tests with mvn verify -pl system-tests -am");
+              "the program is not packaged: run tools/build");
         }
         return script;
       }

@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
 /// The tests that the arguments of `tools/junit` choose.
 ///
 /// A pattern is `Class`, `Class$Nested` or either with `#method`. The class may have the end of its
-/// package before it, `*` stands for any text, and `+` separates methods. A leading `!` leaves the
+/// package before it, `*` stands for any text, and `+` separates alternatives. A leading `!` leaves the
 /// matching tests out. `--fast` and `--slow` divide the tests by [#SLOW_TAGS].
 public final class Selection {
 
@@ -66,8 +66,20 @@ public final class Selection {
   }
 
   /// Returns the names of a module's top-level classes that may have a chosen test, in order.
+  /// `system-tests` includes the tests of `chaos-tests`, so that all stories have the same set-up.
   public List<String> classes(Path module) throws IOException {
+    var classes = new ArrayList<>(ownClasses(module));
+    if (module.endsWith("system-tests")) {
+      classes.addAll(0, ownClasses(module.resolveSibling("chaos-tests")));
+    }
+    return classes;
+  }
+
+  private List<String> ownClasses(Path module) throws IOException {
     var root = module.resolve("src/test/java");
+    if (!Files.isDirectory(root)) {
+      return List.of();
+    }
     try (var files = Files.walk(root)) {
       return files
           .map(file -> root.relativize(file).toString())

@@ -58,7 +58,7 @@ public final class TestRun {
                 kinds.add(result.kind());
                 results.println(result.line());
               });
-      run(selection.classes(Path.of(".")), selection, reporter);
+      run(selection.classes(Path.of("").toAbsolutePath()), selection, reporter);
     }
     IO.println(
         kinds.isEmpty()

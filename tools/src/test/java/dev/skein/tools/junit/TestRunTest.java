@@ -1,0 +1,91 @@
+package dev.skein.tools.junit;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.abort;
+
+import dev.skein.tools.junit.Result.Kind;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.PrintStream;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Predicate;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+class TestRunTest {
+  static class Sample {
+    @Test
+    void passes() {}
+
+    @Test
+    @Tag("slow")
+    void fails() {
+      throw new AssertionError("two\nlines");
+    }
+
+    @Test
+    void lacksAProgram() {
+      abort("needs the package rsync");
+    }
+
+    @Test
+    void lacksADriver() {
+      abort("the kernel lacks XFS");
+    }
+  }
+
+  static class BrokenSetUp {
+    @BeforeAll
+    static void start() {
+      throw new AssertionError("no cluster");
+    }
+
+    @Test
+    void neverRuns() {}
+  }
+
+  private static List<String> run(Class<?> tests, Predicate<String> maySkip, String... arguments) {
+    var results = new ArrayList<Result>();
+    var reporter = new Reporter(new PrintStream(OutputStream.nullOutputStream()), maySkip, results::add);
+    TestRun.run(List.of(tests.getName()), new Selection(List.of(arguments)), reporter);
+    return results.stream()
+        .map(result -> Result.parse(result.line()).orElseThrow())
+        .filter(result -> result.kind() != Kind.CLASS_ENDED)
+        .map(result -> result.kind() + " " + result.test())
+        .toList();
+  }
+
+  @Test
+  void fastAndSlowDivideTheTests() {
+    assertThat(run(Sample.class, _ -> true, "--fast"))
+        .containsExactlyInAnyOrder("PASSED passes()", "SKIPPED lacksAProgram()", "SKIPPED lacksADriver()");
+    assertThat(run(Sample.class, _ -> true, "--slow")).containsExactly("FAILED fails()");
+  }
+
+  @Test
+  void aMissingProgramFailsARelease() throws IOException {
+    assertThat(run(Sample.class, TestRun.listedIn(Path.of("../config/release-skips.txt")), "*#lacks*"))
+        .containsExactlyInAnyOrder("FAILED lacksAProgram()", "SKIPPED lacksADriver()");
+  }
+
+  @Test
+  void aFailedSetUpIsAFailure() {
+    assertThat(run(BrokenSetUp.class, _ -> true)).containsExactly("FAILED ");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "LabTest, true", "abTest, false", "LabTest$Lan, true", "LabTest$La, false", "LabTest#jo*, true",
+    "LabTest$Lan#leaves+joins, true", "LabTest#leaves, false", "vm.*, true", "dev/vm/**/*Test, true",
+    "!LabTest, false", "!LabTest$Vm, true"
+  })
+  void aPatternChoosesTests(String pattern, boolean isChosen) {
+    assertThat(new Selection(List.of(pattern)).chooses("dev.vm.LabTest$Lan", "joins", Set.of())).isEqualTo(isChosen);
+  }
+}

@@ -1,0 +1,146 @@
+package dev.skein.tools.verify;
+
+import static java.nio.file.StandardOpenOption.APPEND;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Runs real commands as the parts of a small checkout.
+@Timeout(120)
+class VerifyTest {
+  private static final String PARTS =
+      """
+      [runs=fast,release]
+      code   | 1m  | code PROGRAMS | echo the cause; test ! -e broken
+      manual | 15m | docs/**       | true
+      """;
+
+  @TempDir Path directory;
+  private Path top;
+  private String programs = "rsync 1";
+  private final List<String> said = new ArrayList<>();
+
+  @BeforeEach
+  void checkOut() throws IOException {
+    top = Files.createTempDirectory(directory, "check out");
+    write("config/parts.txt", PARTS);
+    write("code", "1");
+    write("docs/page", "1");
+    Files.copy(Path.of("sweep"), Files.createDirectory(top.resolve("tools")).resolve("sweep"));
+  }
+
+  private void write(String name, String text) throws IOException {
+    Files.createDirectories(top.resolve(name).getParent());
+    Files.writeString(top.resolve(name), text);
+  }
+
+  private Verify verify(String run, String subject) throws IOException {
+    said.clear();
+    return new Verify(top, new Request(run, subject), directory.resolve("verdicts"), programs, said::add);
+  }
+
+  private int release(int minutes) throws Exception {
+    return verify("release", "").run(Instant.now(), Duration.ofMinutes(minutes));
+  }
+
+  private List<String> started() {
+    return said.stream().filter(line -> line.startsWith("verify: started")).map(line -> line.replaceFirst(".* ", "")).toList();
+  }
+
+  private String status(int code) throws IOException {
+    assertThat(verify("release", "").status()).isEqualTo(code);
+    return String.join("\n", said).replaceAll(" +", " ");
+  }
+
+  @Test
+  void aRunGoesOnInAnotherClone() throws Exception {
+    assertThat(release(10)).isEqualTo(Verify.UNFINISHED);
+    assertThat(started()).containsExactly("code");
+
+    checkOut();
+    assertThat(status(Verify.UNFINISHED)).contains("passed code", "never run manual");
+    assertThat(release(60)).isZero();
+    assertThat(started()).containsExactly("manual");
+  }
+
+  @Test
+  void onlyThePartsWhoseInputsHaveChangedAreRepeated() throws Exception {
+    release(60);
+    write("docs/page", "2");
+    assertThat(status(Verify.UNFINISHED)).contains("passed code", "stale manual");
+    release(60);
+    assertThat(started()).containsExactly("manual");
+
+    programs = "rsync 2";
+    release(60);
+    assertThat(started()).containsExactly("code");
+
+    write("docs/page", "3");
+    write("code", "3");
+    release(60);
+    assertThat(started()).as("the oldest first").containsExactly("manual", "code");
+  }
+
+  @Test
+  void thePlainCommandAlwaysRunsAndSaysWhatItLeftOut() throws Exception {
+    release(60);
+    assertThat(verify("fast", "").run(Instant.now(), Duration.ofHours(1))).isZero();
+    assertThat(started()).containsExactly("code", "manual");
+    assertThat(said.getLast()).contains("./verify --full", "./verify --release").endsWith("2 passed, 0 failed, 0 skipped");
+  }
+
+  @Test
+  void aPassAfterAFailureOfTheSameBuildIsFlaky() throws Exception {
+    write("broken", "");
+    assertThat(release(10)).isEqualTo(Verify.FAILED);
+    assertThat(said.getLast()).contains("code: exit code 1", "the cause");
+    assertThat(status(Verify.FAILED)).contains("failed code");
+
+    Files.delete(top.resolve("broken"));
+    release(60);
+    assertThat(started()).as("the failed part first").containsExactly("code", "manual");
+    assertThat(status(0)).contains("flaky code");
+    assertThat(top.resolve("target/verify/code.failed/log")).hasContent("the cause");
+  }
+
+  @Test
+  void aTornLineCostsNoOtherVerdict() throws Exception {
+    release(10);
+    Files.writeString(directory.resolve("verdicts"), "2026-01-01T00:00:00Z manual 1 2s pas", APPEND);
+    release(60);
+    assertThat(status(0)).contains("line 2 of", "passed code", "passed manual");
+  }
+
+  @Test
+  void theNextRunRemovesWhatAKilledRunHasLeft() throws Exception {
+    var left = Files.createDirectory(directory.toRealPath().resolve("left"));
+    write("target/verify/manual/unswept", "");
+    write("target/verify/manual/made", left + "\n");
+    release(10);
+    assertThat(left).doesNotExist();
+  }
+
+  @Test
+  void aPartThatHangsIsEnded() throws Exception {
+    var part = PartList.parse(List.of("hangs | 1s | | sleep 1000")).getFirst();
+    var outcome = new PartRunner(top, top.resolve("target")).run(part, Duration.ofMillis(300));
+    assertThat(outcome.problem()).startsWith("it has not ended");
+    assertThat(ProcessHandle.current().descendants()).noneMatch(each -> each.info().command().orElse("").endsWith("sleep"));
+  }
+
+  @Test
+  void aMistypedPartIsRefused() {
+    assertThatThrownBy(() -> verify("release", "man*,cdoe")).hasMessageContaining("no part is named \"cdoe\"");
+  }
+}

@@ -7,7 +7,7 @@ import java.lang.annotation.Target;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 
-/// Tests that make namespaces, disks or containers. `./verify --quick` leaves them out by the tag.
+/// Tests that make namespaces, disks or containers. `./verify` leaves them out by the tag.
 @Tag("root")
 @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
 @Target({ElementType.TYPE, ElementType.METHOD})

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 /// not depend on it, unless they have this annotation too.
 ///
 /// The annotation names at least one cheaper test or row of the gate. `ReleaseOnlyTest` checks that
-/// `./verify` runs each of them.
+/// CI runs each of them.
 @EnabledIfSystemProperty(
     named = "skein.release",
     matches = "true",
@@ -19,7 +19,7 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 @Retention(RetentionPolicy.RUNTIME)
 public @interface ReleaseOnly {
 
-  /// The tests that cover the behaviour in `./verify`, each as `SomeTest` or `SomeTest#method`.
+  /// The tests that cover the behaviour in CI, each as `SomeTest` or `SomeTest#method`.
   String[] cheaper() default {};
 
   /// The names of the rows that cover the behaviour in the short gate.

@@ -31,7 +31,7 @@ class SimulatedClusterTest {
   /// `./system-tests/simulate` runs more.
   private static final int SEEDS = Integer.getInteger("skein.simulation.seeds", 290);
 
-  /// `./verify` leaves out most seeds below 100, because the later seeds have their features too.
+  /// CI leaves out most seeds below 100, because the later seeds have their features too.
   private static final int FIRST_SEED = Integer.getInteger("skein.simulation.first", 0);
 
   /// Every known bug must show in one of the seeds up to this one.

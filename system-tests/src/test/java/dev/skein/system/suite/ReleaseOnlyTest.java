@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// Whatever is left to `./verify --release` names something cheaper that `./verify` runs.
+/// Whatever is left to `./verify --release` names something cheaper that CI runs.
 class ReleaseOnlyTest {
   /// A condition of JUnit, or an assumption, about the property that `./verify --release` sets.
   private static final Pattern CONDITION =
@@ -67,14 +67,14 @@ class ReleaseOnlyTest {
     assertThat(problems(new TestSources(List.of(file))))
         .containsExactly(
             "Misnamed#step names nothing cheaper",
-            "CostlyTest: ./verify runs no test GoneTest",
-            "CostlyTest: ./verify runs no test CheapTest#gone",
-            "CostlyTest: ./verify runs no test CheapTest#off",
-            "CostlyTest: ./verify runs no test CheapTest#slow",
-            "CostlyTest: ./verify runs no test CheapTest#helper",
-            "CostlyTest: ./verify runs no test LongStory",
-            "CostlyTest: ./verify runs no test Misnamed",
-            "CostlyTest: ./verify runs no test CostlyTest",
+            "CostlyTest: CI runs no test GoneTest",
+            "CostlyTest: CI runs no test CheapTest#gone",
+            "CostlyTest: CI runs no test CheapTest#off",
+            "CostlyTest: CI runs no test CheapTest#slow",
+            "CostlyTest: CI runs no test CheapTest#helper",
+            "CostlyTest: CI runs no test LongStory",
+            "CostlyTest: CI runs no test Misnamed",
+            "CostlyTest: CI runs no test CostlyTest",
             "CostlyTest: the short gate has no row kill a follower");
   }
 
@@ -87,7 +87,7 @@ class ReleaseOnlyTest {
       }
       for (var test : exclusion.cheaper()) {
         if (!sources.runsInCi(test)) {
-          problems.add(exclusion.place() + ": ./verify runs no test " + test);
+          problems.add(exclusion.place() + ": CI runs no test " + test);
         }
       }
       for (var row : exclusion.gateRows()) {

@@ -93,7 +93,7 @@ final class TestSources {
     };
   }
 
-  /// Returns whether `./verify` runs `SomeTest#method`, or any method of `SomeTest`.
+  /// Returns whether CI runs `SomeTest#method`, or any method of `SomeTest`.
   boolean runsInCi(String reference) {
     var words = reference.split("#", 2);
     return topLevel.stream()

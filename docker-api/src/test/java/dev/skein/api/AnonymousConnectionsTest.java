@@ -11,6 +11,7 @@ import java.net.http.HttpClient;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Clients without a valid token or session, on a listener that anybody may reach.
 @Timeout(120)
+@Tag("slow")
 class AnonymousConnectionsTest {
 
   private static final int LIMIT = ApiLimits.DEFAULT.maxConnections();

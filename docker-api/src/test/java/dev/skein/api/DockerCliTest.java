@@ -10,6 +10,7 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -17,6 +18,7 @@ import org.junit.jupiter.api.Timeout;
 
 /// Docker's unmodified CLI drives the API.
 @Timeout(value = 300, unit = TimeUnit.SECONDS)
+@Tag("programs")
 class DockerCliTest {
   @AutoClose private ApiFixture api;
   private DockerCli docker;

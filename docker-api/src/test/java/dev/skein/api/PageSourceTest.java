@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /// The dashboard's TypeScript, against the types of the API that this module serves.
+@Tag("programs")
 class PageSourceTest {
   @Test
   void passesItsLinterTypeCheckerAndUnitTests() throws Exception {

@@ -56,6 +56,7 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -66,6 +67,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /// Docker's CLI, the API and the managers' own control API over the replicated state.
 @Timeout(value = 300, unit = TimeUnit.SECONDS)
+@Tag("programs")
 class RealControlTest {
   private final InMemoryStore store = new InMemoryStore();
   private final EventLog events = new EventLog(store, InstantSource.system());

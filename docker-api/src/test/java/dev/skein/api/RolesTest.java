@@ -17,6 +17,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.assertj.core.api.SoftAssertions;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -26,6 +27,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 /// Calls every operation with a token of every role, on the user's stack `shop` and on the foreign
 /// stack `treasury`. A new operation fails this test until it is in one of the three tables.
 @Timeout(value = 300, unit = TimeUnit.SECONDS)
+@Tag("slow")
 class RolesTest {
   /// The operations that others than admins may call, in the order of their calls.
   ///

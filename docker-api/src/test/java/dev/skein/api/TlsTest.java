@@ -25,6 +25,7 @@ import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocket;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -163,6 +164,7 @@ class TlsTest {
   }
 
   @Test
+  @Tag("programs")
   void dockersCliConnectsWithItsCertificate() throws Exception {
     ours.issue("client").write(directory, "client");
     var docker = new DockerCli(api.socket);

@@ -15,9 +15,11 @@ import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
+@Tag("slow")
 class ClusterBackupTest {
   private static final String PASSPHRASE = "correct horse battery";
   private static final int HEADERS_BYTES = 41 + 30;

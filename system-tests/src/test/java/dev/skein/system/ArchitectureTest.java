@@ -143,7 +143,8 @@ class ArchitectureTest {
 
     @Override
     public boolean includes(Location location) {
-      return !location.contains("-tests.jar");
+      // The module "tools" runs the tests.
+      return !location.contains("-tests.jar") && !location.contains("/dev/skein/tools/");
     }
   }
 }

@@ -13,6 +13,7 @@ import java.net.Socket;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class SshTest {
@@ -38,6 +39,7 @@ class SshTest {
   }
 
   @Test
+  @Tag("programs")
   void aMachineThatIsDownIsNamedWithAWayOut() throws IOException {
     try (var refusing = new Socket()) {
       refusing.bind(new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0));

@@ -27,6 +27,7 @@ import java.util.jar.JarOutputStream;
 import java.util.jar.Manifest;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -37,6 +38,7 @@ import picocli.CommandLine;
 
 /// Runs the package's launcher with real JVMs, and counts how many it starts.
 @Timeout(300)
+@Tag("slow")
 class PackagedClientTest {
   private static final Result NODES = new Result(0, "n1\n", "");
 

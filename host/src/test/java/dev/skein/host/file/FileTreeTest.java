@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -16,6 +17,7 @@ class FileTreeTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"tree", "tree/deep/with space"})
+  @Tag("programs")
   void deletingSparesWhatIsMountedInside(String place) throws Exception {
     var others = Files.createDirectory(top.resolve("others"));
     var file = Files.writeString(others.resolve("file"), "kept");

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class DaemonPriorityTest {
@@ -84,6 +85,7 @@ class DaemonPriorityTest {
   }
 
   @Test
+  @Tag("root")
   void theDaemonGoesBeforeWhatItStarts() throws Exception {
     assumeTrue(System.getProperty("user.name").equals("root"), "only root may");
     var process = java(List.of(), Raised.class);

@@ -25,6 +25,7 @@ import java.net.http.HttpResponse.BodyHandlers;
 import java.time.Duration;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -32,6 +33,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// The test plays the authenticator, and the application answers with the request that it got.
+@Tag("slow")
 class ForwardAuthTest {
   private static final String GUARDED = "localhost:80,forward-auth=auth.test/check?group=a";
   private static final String YES = "HTTP/1.1 204 No Content\r\nConnection: close\r\n";

@@ -28,12 +28,14 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// A client that writes its own frames, without TLS.
+@Tag("slow")
 class Http2FramesTest {
   private static final int DATA = 0;
   private static final int HEADERS = 1;

@@ -44,6 +44,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.spi.ToolProvider;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -53,6 +54,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// The mesh with real processes of the HTTP proxy. Each mesh stands for one daemon.
 @Timeout(180)
+@Tag("programs")
 class ProxyProcessTest {
   private static final InetAddress HERE = InetAddress.getLoopbackAddress();
   private static final String HOST = "shop.localhost";

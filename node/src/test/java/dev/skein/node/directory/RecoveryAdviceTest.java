@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeSet;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -37,6 +38,7 @@ final class RecoveryAdviceTest {
   @TempDir Path root;
 
   @Test
+  @Tag("slow")
   void eachDamagedFileIsNamedWithWhatToDo() throws Exception {
     var data = root.resolve("data");
     found(data);

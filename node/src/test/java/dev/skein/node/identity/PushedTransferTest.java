@@ -31,6 +31,7 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.stream.Stream;
 import org.assertj.core.api.InstanceOfAssertFactories;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -164,6 +165,7 @@ class PushedTransferTest {
   }
 
   @Test
+  @Tag("slow")
   void aHolderThatHangsIsSkipped() throws IOException {
     var first = lab.worker("first");
     var node = lab.worker("node");

@@ -15,11 +15,13 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.apache.ratis.util.FileUtils;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Damages each file of a member in each way: the member must name the file, or start with
 /// everything it has acknowledged.
+@Tag("slow")
 final class LostStateTest {
   private static final int WRITES = 10;
 

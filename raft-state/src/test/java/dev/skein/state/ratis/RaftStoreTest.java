@@ -31,6 +31,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -38,6 +39,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// The state over real Raft, on loopback.
 @Timeout(300)
+@Tag("slow")
 class RaftStoreTest {
   /// Long enough that a briefly busy machine elects no other leader.
   private static final RaftTiming STEADY =

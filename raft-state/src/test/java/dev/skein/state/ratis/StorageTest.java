@@ -17,10 +17,12 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.apache.ratis.util.FileUtils;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// State on disk: it is unreadable without the key, and refused when damaged.
+@Tag("slow")
 final class StorageTest {
   private static final String SECRET = "a-secret-that-must-not-be-readable";
 

@@ -30,6 +30,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -39,6 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// The leader's duty against Pebble. A small server stands for the nodes, and knows a challenge
 /// only once the duty has waited for it.
 @Timeout(180)
+@Tag("programs")
 class AcmeReconcilerTest {
   private static final String SHOP = "shop.example.com";
 

@@ -34,6 +34,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -43,6 +44,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// The leader's DNS-01 challenges against Pebble and Knot.
 @Timeout(180)
+@Tag("programs")
 class DnsChallengeTest {
   private final InMemoryStore store = new InMemoryStore();
   private volatile Duration ahead = Duration.ZERO;

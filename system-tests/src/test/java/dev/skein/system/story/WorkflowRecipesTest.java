@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -74,6 +75,7 @@ final class WorkflowRecipesTest {
   }
 
   @Test
+  @Tag("programs")
   void aClientWithAnotherDigestIsNotInstalled() throws Exception {
     assertThat(on("github.yml", "").run("Install the client").failed().out()).contains("FAILED");
   }

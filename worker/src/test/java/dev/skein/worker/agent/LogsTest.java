@@ -45,6 +45,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -53,6 +54,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Logs from real processes, by way of the leader, to whoever asks.
 @Timeout(180)
+@Tag("slow")
 final class LogsTest {
 
   private static final LogOptions ALL =

@@ -28,6 +28,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -152,6 +153,7 @@ final class SessionTest {
   }
 
   @Test
+  @Tag("slow")
   void aPublishedTaskIsSignalledOnlyAfterEveryMeshLetGo() throws Exception {
     var first = lab.worker("w1", "m1");
     var second = lab.worker("w2", "m1");

@@ -16,6 +16,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -37,6 +38,7 @@ class DisksTest {
 
   @ParameterizedTest
   @CsvSource({"raw,raw", "qcow2,qcow2", "qcow2 -o compat=0.10,qcow2"})
+  @Tag("programs")
   void rawAndQcow2AreRecognized(String options, String format) throws Exception {
     qemuImg("create -f " + options + " @disk 3M");
     assertThat(header()).isEqualTo(new DiskHeader(format, 3 << 20));
@@ -53,6 +55,7 @@ class DisksTest {
     "vpc, format vhd",
     "vhdx, format vhdx"
   })
+  @Tag("programs")
   void otherDisksAreRefused(String options, String reason) throws Exception {
     qemuImg("create -f " + options + " @disk 1M");
     assertThatThrownBy(this::header)
@@ -62,6 +65,7 @@ class DisksTest {
 
   @ParameterizedTest
   @ValueSource(longs = {512, (512 << 20) + 512, Vms.DISK_BYTES_MAX})
+  @Tag("programs")
   void qemuFindsNoFaultInAnEmptyLayer(long bytes) throws Exception {
     Files.write(directory.resolve("disk"), DiskHeader.emptyLayer(bytes));
     assertThat(qemuImg("check -f qcow2 @disk")).contains("No errors");

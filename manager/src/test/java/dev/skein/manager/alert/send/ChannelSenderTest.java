@@ -35,6 +35,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.locks.LockSupport;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -240,6 +241,7 @@ class ChannelSenderTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"http", "smtp"})
+  @Tag("slow")
   void aReceiverThatTricklesIsLeftInTime(String scheme) throws Exception {
     try (var slow = trickling(scheme)) {
       assertThatIOException()

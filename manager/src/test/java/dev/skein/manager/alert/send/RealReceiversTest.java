@@ -31,6 +31,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLContext;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -41,6 +42,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Sends to Mailpit and ntfy on loopback. Neither checks for updates or has an upstream server.
 @Timeout(90)
+@Tag("programs")
 class RealReceiversTest {
   private static final String CLUSTER = "Büro 🚒\r\nBcc: x@example.com";
   private static final String TITLE =

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -170,6 +171,7 @@ class AcmeOrderStepsTest {
   }
 
   @Test
+  @Tag("slow")
   void manyHostsTakeTurns() throws Exception {
     List<String> hosts = IntStream.range(0, 310).mapToObj(i -> i + ".example.com").toList();
     var run = new Simulation(hosts.toArray(String[]::new));

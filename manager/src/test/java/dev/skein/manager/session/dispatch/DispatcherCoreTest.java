@@ -46,6 +46,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -918,6 +919,7 @@ final class DispatcherCoreTest {
   }
 
   @Test
+  @Tag("slow")
   void aTableThatNoMessageHoldsIsSentInParts() {
     var count = 150_000;
     world.crowd(count, "web", "n1");

@@ -31,6 +31,7 @@ class AgentDeathTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
+  @Tag("slow")
   void tasksSurviveTheAgentAndAreAdoptedWithTheirExitCodes(boolean cgroups) throws Exception {
     try (var lab = new RuntimeLab(cgroups)) {
       var agent =

@@ -14,6 +14,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -29,6 +31,8 @@ class ProbeProcessTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
+  @Tag("root")
+  @EnabledIfSystemProperty(named = "user.name", matches = "root", disabledReason = "needs root")
   void aCommandRunsAsTheTasksUserInItsDirectoryEnvironmentAndCgroup(boolean cgroups)
       throws Exception {
     try (var lab = new RuntimeLab(cgroups)) {
@@ -64,6 +68,7 @@ class ProbeProcessTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
+  @Tag("slow")
   void aCommandThatTakesTooLongIsKilledWithAllThatItStartedAndTheTaskGoesOn(boolean cgroups)
       throws Exception {
     try (var lab = new RuntimeLab(cgroups)) {

@@ -206,6 +206,7 @@ class ProcessRuntimeTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
+  @Tag("slow")
   void aForkingTreeIsKilledAsAWhole(boolean cgroups) throws Exception {
     try (var lab = new RuntimeLab(cgroups)) {
       lab.shell(
@@ -360,6 +361,7 @@ class ProcessRuntimeTest {
 
   @ParameterizedTest
   @ValueSource(booleans = {true, false})
+  @Tag("slow")
   void usageCountsTheWholeTask(boolean cgroups) throws Exception {
     try (var lab = new RuntimeLab(cgroups)) {
       lab.shell("usage", "sleep 100 & while :; do :; done");
@@ -370,6 +372,7 @@ class ProcessRuntimeTest {
   }
 
   @Test
+  @Tag("slow")
   void aHundredTasksStartTogether() throws Exception {
     try (var lab = new RuntimeLab(true)) {
       try (var executor = Executors.newVirtualThreadPerTaskExecutor()) {

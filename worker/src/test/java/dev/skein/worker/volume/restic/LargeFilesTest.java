@@ -8,10 +8,12 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// The local copy takes another way for a large file that it already has.
+@Tag("programs")
 class LargeFilesTest {
   @TempDir Path volume;
   @TempDir Path place;

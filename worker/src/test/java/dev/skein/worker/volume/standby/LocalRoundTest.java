@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -51,6 +52,7 @@ class LocalRoundTest {
   }
 
   @Test
+  @Tag("programs")
   void theCopyIsTheInstantOfTheFreeze() throws Exception {
     var lab = new RoundLab(directory, directory);
     var table = RoundTest.fill(lab.file("table"), 3 << 20);

@@ -13,11 +13,13 @@ import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Changes volumes at random before, during and after each round, interrupts the round at every
 /// kind of point, and lets rsync compare the standby with a copy from the right instant.
+@Tag("programs")
 class RandomRoundsTest {
   private enum Fault {
     NONE,

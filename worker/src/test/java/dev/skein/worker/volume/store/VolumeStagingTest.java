@@ -30,6 +30,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.AnnotatedElementContext;
@@ -512,6 +513,7 @@ class VolumeStagingTest {
   }
 
   @Test
+  @Tag("programs")
   void aSourceMustHavePlainVolumes() throws Exception {
     assertThatThrownBy(() -> staging.check(MOVE)).hasMessageContaining("db does not exist");
     staging.check(RESTORE);

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -19,6 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class VolumeStoreTest {
   @ParameterizedTest
   @ValueSource(strings = {"", "below"})
+  @Tag("programs")
   void removalSparesWhatIsMountedInAVolume(String place, @TempDir Path directory) throws Exception {
     var store =
         new VolumeStore(directory.resolve("all volumes"), InstantSource.fixed(Instant.EPOCH));

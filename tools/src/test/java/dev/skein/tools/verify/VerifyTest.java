@@ -22,7 +22,7 @@ class VerifyTest {
   private static final String PARTS =
       """
       [runs=fast,release]
-      code   | 1m  | code PROGRAMS | echo the cause; test ! -e broken
+      code   | 1m  | code PROGRAMS | echo the cause; test ! -e ./broken
       manual | 15m | docs/**       | true
       """;
 

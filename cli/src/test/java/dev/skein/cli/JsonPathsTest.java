@@ -81,7 +81,13 @@ class JsonPathsTest {
     assertThat(paths(source))
         .filteredOn(path -> !exists(messages, path))
         .containsExactlyInAnyOrder(
-            "Slott", "NodesID", "Arg", "Nmae", "Spec.Name.Index", "Version.Name", "Endpoint.Ports.Name");
+            "Slott",
+            "NodesID",
+            "Arg",
+            "Nmae",
+            "Spec.Name.Index",
+            "Version.Name",
+            "Endpoint.Ports.Name");
   }
 
   private static List<String> paths(String source) {

@@ -240,7 +240,16 @@ class LauncherTest {
     Files.writeString(
         finder, Files.readString(finder).replace("/usr/lib/jvm/*25* /opt/*jdk*25*", ""));
     Files.delete(jdk.resolve("bin/java"));
-    var bare = Map.of("PATH", tools.toString(), "JAVA_HOME", "", "HOME", directory.toString(), "SKEIN_NO_BUILD", "1");
+    var bare =
+        Map.of(
+            "PATH",
+            tools.toString(),
+            "JAVA_HOME",
+            "",
+            "HOME",
+            directory.toString(),
+            "SKEIN_NO_BUILD",
+            "1");
     Result result = run(checkout.resolve("skein"), bare, "version");
     assertThat(result.code()).isEqualTo(1);
     assertThat(result.output())

@@ -14,8 +14,7 @@ public final class Launcher {
       var script = at.resolve("skein");
       if (Files.isExecutable(script) && Files.exists(at.resolve("pom.xml"))) {
         if (!Files.exists(at.resolve("cli/target/launch.sh"))) {
-          throw new AssertionError(
-              "the program is not packaged: run tools/build");
+          throw new AssertionError("the program is not packaged: run tools/build");
         }
         return script;
       }

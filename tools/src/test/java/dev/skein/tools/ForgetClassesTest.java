@@ -20,7 +20,8 @@ class ForgetClassesTest {
           "Sub", "extends Base {}",
           "Heir", "{ void call(Sub sub) { sub.run(); } }",
           "Inliner", "{ class Inner { int max = Base.MAX; } }",
-          "Chooser", "{ int of(int n) { return switch (n) { case Base.MAX -> 1; default -> 0; }; } }",
+          "Chooser",
+              "{ int of(int n) { return switch (n) { case Base.MAX -> 1; default -> 0; }; } }",
           "Other", "{}");
 
   @TempDir Path top;
@@ -31,15 +32,20 @@ class ForgetClassesTest {
     sources = Files.createDirectories(top.resolve("m/src/main/java/dev/skein"));
     Files.createFile(top.resolve("pom.xml"));
     Files.createFile(top.resolve("m/pom.xml"));
-    Files.copy(Path.of("forget-classes"), Files.createDirectory(top.resolve("tools")).resolve("forget"));
+    Files.copy(
+        Path.of("forget-classes"), Files.createDirectory(top.resolve("tools")).resolve("forget"));
     Files.createDirectories(top.resolve("m/target/classes/dev/skein"));
-    var words = new ArrayList<>(List.of("-cp", sources.toString(), "-d", top + "/m/target/classes"));
+    var words =
+        new ArrayList<>(List.of("-cp", sources.toString(), "-d", top + "/m/target/classes"));
     for (var each : CLASSES.entrySet()) {
       var text = "package dev.skein; class " + each.getKey() + " " + each.getValue();
       words.add(Files.writeString(sources.resolve(each.getKey() + ".java"), text).toString());
     }
     assertThat(remaining()).isEmpty();
-    assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, words.toArray(String[]::new))).isZero();
+    assertThat(
+            ToolProvider.getSystemJavaCompiler()
+                .run(null, null, null, words.toArray(String[]::new)))
+        .isZero();
   }
 
   private String[] remaining() throws Exception {

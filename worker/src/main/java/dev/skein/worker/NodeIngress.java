@@ -62,7 +62,8 @@ final class NodeIngress {
     routing = new NodeRouting(mesh::route, routingStore);
     prober =
         new RouteProber(
-            id -> agent.future().join().task(id), (id, result) -> agent.future().join().routeProbed(id, result));
+            id -> agent.future().join().task(id),
+            (id, result) -> agent.future().join().routeProbed(id, result));
     mesh.onDrained(this::meshLetGo);
     mesh.onWaiting(this::meshWaits);
   }

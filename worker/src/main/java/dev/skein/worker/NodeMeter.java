@@ -39,10 +39,14 @@ final class NodeMeter {
     this.forwarder = forwarder;
     this.agent = agent;
     var sampler = new StatsSampler(config.nanoTime());
-    stats = new PeriodicWork("node-stats", sampler::pauseNanos, () -> {
-      beforeSample.run();
-      measure(sampler);
-    });
+    stats =
+        new PeriodicWork(
+            "node-stats",
+            sampler::pauseNanos,
+            () -> {
+              beforeSample.run();
+              measure(sampler);
+            });
     var outlooks =
         new OutlookSampler(
             List.of(
@@ -52,8 +56,11 @@ final class NodeMeter {
             runtimes.all(),
             wallClock,
             config.nanoTime());
-    forecaster = new PeriodicWork("node-outlook", OutlookSampler.PERIOD::toNanos,
-        () -> outlook = outlooks.sample(agent.leader().orElse(null)));
+    forecaster =
+        new PeriodicWork(
+            "node-outlook",
+            OutlookSampler.PERIOD::toNanos,
+            () -> outlook = outlooks.sample(agent.leader().orElse(null)));
   }
 
   void start() {
@@ -67,10 +74,10 @@ final class NodeMeter {
   }
 
   private void measure(StatsSampler sampler) {
-        var sample = sampler.sample(agent.tasks(), this::usage, mesh.stats(), mesh.httpStats());
-        var report =
-            sample.toBuilder().setLogForwardingError(forwarder.error()).setOutlook(outlook).build();
-        agent.tell(present -> present.measured(report));
+    var sample = sampler.sample(agent.tasks(), this::usage, mesh.stats(), mesh.httpStats());
+    var report =
+        sample.toBuilder().setLogForwardingError(forwarder.error()).setOutlook(outlook).build();
+    agent.tell(present -> present.measured(report));
   }
 
   /// Reports the tasks' usage. Blocks while it reads the kernel's counters.

@@ -150,7 +150,8 @@ public final class WorkerNode implements AutoCloseable {
             config.directory().resolve("migrations"));
     volumes = new NodeVolumes(config, transfers, runtimes, migrator, leader);
     var mesh = NodeMesh.open(config, networks, blocking);
-    ingress = new NodeIngress(mesh, address, tunnel, routingStore, agent, blocking, this::noteUnserved);
+    ingress =
+        new NodeIngress(mesh, address, tunnel, routingStore, agent, blocking, this::noteUnserved);
     floating =
         new NodeFloatingAddress(
             Namespace.HOST,
@@ -193,10 +194,13 @@ public final class WorkerNode implements AutoCloseable {
     tunnel.onChange(this::describeOnceTakenOver);
     volumes.onChange(this::describeOnceTakenOver);
     // Ports are tried again, and the HTTP proxy fails and recovers, between two tables.
-    meter = new NodeMeter(config, transfer.wallClock(), runtimes, mesh, forwarder, agent, this::noteUnserved);
+    meter =
+        new NodeMeter(
+            config, transfer.wallClock(), runtimes, mesh, forwarder, agent, this::noteUnserved);
     watcher = new PeriodicWork("node-description", DESCRIBE_PERIOD::toNanos, this::describeAnew);
     images = new ImageService(runtimes.containers(), new ImageQueries(leader), config.clock());
-    imageCollector = new PeriodicWork("image-collector", DISK_CHECK_PERIOD::toNanos, this::tendDisk);
+    imageCollector =
+        new PeriodicWork("image-collector", DISK_CHECK_PERIOD::toNanos, this::tendDisk);
     var services = new ArrayList<>(engine.services());
     services.add(new JoinedNetworksService(networks));
     services.add(new VolumeService(runtimes.volumes(), volumes::users));
@@ -254,7 +258,7 @@ public final class WorkerNode implements AutoCloseable {
           new Agent(
               new AgentConfig(
                   config.nodeId(),
-      config.address().getHostAddress(),
+                  config.address().getHostAddress(),
                   config.managers(),
                   config.clock(),
                   config.nanoTime(),
@@ -264,7 +268,7 @@ public final class WorkerNode implements AutoCloseable {
               runtimes.byName(),
               networks,
               migrator,
-      ingress.tables(),
+              ingress.tables(),
               FileJournal.open(config.directory().resolve(JOURNAL)),
               description(),
               listener);

@@ -61,6 +61,7 @@ class FindingsTest {
     assertThat(findings.result(1).passed()).isFalse();
     assertThat(findings.result(1).verdicts())
         .contains(
-            held, new Verdict.Undecided("lab", "java.lang.IllegalStateException: the disk is busy"));
+            held,
+            new Verdict.Undecided("lab", "java.lang.IllegalStateException: the disk is busy"));
   }
 }

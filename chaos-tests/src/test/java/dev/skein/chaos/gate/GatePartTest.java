@@ -23,7 +23,10 @@ class GatePartTest {
   }
 
   private static List<String> injections(List<Step> steps) {
-    return steps.stream().map(it -> it.row().name() + it.options() + it.checked()).sorted().toList();
+    return steps.stream()
+        .map(it -> it.row().name() + it.options() + it.checked())
+        .sorted()
+        .toList();
   }
 
   @Test

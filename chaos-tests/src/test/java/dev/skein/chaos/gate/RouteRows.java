@@ -37,7 +37,16 @@ final class RouteRows {
                   1,
                   nothing("an update is planned"))
               .overHttps(),
-          row("HTTPS: drain a worker", "drain", Target.WORKER, 5000, 7000, PLAIN, 2, 0, WorkerRows.DRAINED)
+          row(
+                  "HTTPS: drain a worker",
+                  "drain",
+                  Target.WORKER,
+                  5000,
+                  7000,
+                  PLAIN,
+                  2,
+                  0,
+                  WorkerRows.DRAINED)
               .overHttps(),
           row(
                   "HTTPS: flood the leader",

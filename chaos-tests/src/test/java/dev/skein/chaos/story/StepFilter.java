@@ -17,7 +17,8 @@ public final class StepFilter implements PostDiscoveryFilter {
     if (!WITHOUT.isEmpty() && test.getSource().orElse(null) instanceof MethodSource step) {
       var order = step.getJavaMethod().getAnnotation(Order.class);
       return FilterResult.includedIf(
-          order == null || !List.of(WITHOUT.split(",", -1)).contains(String.valueOf(order.value())));
+          order == null
+              || !List.of(WITHOUT.split(",", -1)).contains(String.valueOf(order.value())));
     }
     return FilterResult.includedIf(true);
   }

@@ -452,7 +452,9 @@ public final class EngineClient implements Closeable, TypedClient {
       message = connector.explainUnauthorized(message);
     }
     return new ApiException(
-        response.status(), message.isEmpty() ? "HTTP status " + response.status() : message, unknownField);
+        response.status(),
+        message.isEmpty() ? "HTTP status " + response.status() : message,
+        unknownField);
   }
 
   private static String readText(HttpConnection.Response response) throws IOException {

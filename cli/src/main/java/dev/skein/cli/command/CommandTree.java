@@ -73,7 +73,8 @@ public final class CommandTree {
         new Section(
             "Set up a cluster",
             new Entry("cluster", "Make a cluster of machines over ssh", ClusterCommands::group),
-            new Entry("daemon", "Run the daemon of this node", () -> CommandTree.provided("daemon")),
+            new Entry(
+                "daemon", "Run the daemon of this node", () -> CommandTree.provided("daemon")),
             new Entry("context", "Manage names for daemons", ContextCommands::group)),
         new Section(
             "Manage resources",
@@ -96,7 +97,10 @@ public final class CommandTree {
             new Entry("capacity", "Show what services and nodes need", CapacityCommand::leaf),
             new Entry("events", "Show what happens in the swarm", EventsCommand::leaf),
             new Entry("info", "Show the state of the daemon and its swarm", InfoCommand::leaf),
-            new Entry("support-bundle", "Pack logs, metrics and state, without secrets", SupportBundleCommand::leaf)),
+            new Entry(
+                "support-bundle",
+                "Pack logs, metrics and state, without secrets",
+                SupportBundleCommand::leaf)),
         new Section(
             "Control access",
             new Entry("user", "Manage users and their roles", UserCommands::group),
@@ -106,13 +110,18 @@ public final class CommandTree {
             new Entry("logout", "Log out from a registry", LoginCommands::logout)),
         new Section(
             "Try and practise",
-            new Entry("dev", "Run a whole cluster on this machine", () -> CommandTree.provided("dev")),
-            new Entry("chaos", "Inject faults and check the cluster", () -> CommandTree.provided("chaos")),
+            new Entry(
+                "dev", "Run a whole cluster on this machine", () -> CommandTree.provided("dev")),
+            new Entry(
+                "chaos",
+                "Inject faults and check the cluster",
+                () -> CommandTree.provided("chaos")),
             new Entry("whoami", "Run the sample service", WhoamiCommand::leaf)),
         new Section(
             "Other commands",
             new Entry("version", "Show the versions of client and daemon", VersionCommand::leaf),
-            new Entry("completion", "Print a completion script for a shell", CompletionCommand::leaf),
+            new Entry(
+                "completion", "Print a completion script for a shell", CompletionCommand::leaf),
             new Entry("system", "Commands for other programs", DialStdioCommand::group)));
   }
 

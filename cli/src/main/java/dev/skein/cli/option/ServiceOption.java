@@ -47,8 +47,7 @@ public final class ServiceOption {
   /// @param field the name in the API's JSON
   /// @param key the Compose key as a path below the service, such as `deploy.mode`; "" for none
   /// @param label of the line in `service inspect --pretty`; "" for none
-  static ServiceOption row(
-      SpecPart part, String field, OptionType type, String key, String label) {
+  static ServiceOption row(SpecPart part, String field, OptionType type, String key, String label) {
     return new ServiceOption(part, field, type, key, label);
   }
 

@@ -119,11 +119,18 @@ class StackCommandsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"{\"message\": \"other words\", \"code\": \"unknown-field\", \"field\": \"NAME\"}",
-    "{\"message\": \"unknown field NAME: leave it out or check its spelling\"}"})
+  @ValueSource(
+      strings = {
+        "{\"message\": \"other words\", \"code\": \"unknown-field\", \"field\": \"NAME\"}",
+        "{\"message\": \"unknown field NAME: leave it out or check its spelling\"}"
+      })
   void aDeploymentKnowsWhichFieldTheDaemonLacks(String refusal) throws IOException {
-    Files.writeString(project.resolve("compose.yaml"), "  debug: {image: tools, profiles: [debug]}\n", StandardOpenOption.APPEND);
-    inTurn(DEPLOY,
+    Files.writeString(
+        project.resolve("compose.yaml"),
+        "  debug: {image: tools, profiles: [debug]}\n",
+        StandardOpenOption.APPEND);
+    inTurn(
+        DEPLOY,
         Answer.json(400, refusal.replace("NAME", "ExpiresAfter")),
         Answer.json(400, refusal.replace("NAME", "Colour")),
         Answer.json(400, refusal.replace("NAME", "Inactive")),
@@ -253,8 +260,7 @@ class StackCommandsTest {
 
     assertThat(skein.requestLines())
         .filteredOn(line -> !line.startsWith("GET /services"))
-        .containsExactly(
-            STACKS, "GET /distribution/registry.example/db:latest/json", DEPLOY);
+        .containsExactly(STACKS, "GET /distribution/registry.example/db:latest/json", DEPLOY);
     assertThat(skein.body(DEPLOY))
         .contains("\"Only\":[\"shop_db\"]", "\"Password\":\"own\"")
         .doesNotContain("hub");

@@ -165,11 +165,14 @@ class ProtoJsonTest {
   void theRefusalOfAnUnknownFieldHasACodeAndThePath() {
     var body = json("{\"Spec\":{\"Colour\":1}}");
     var refusal = catchThrowable(() -> fromJson(body, Service.getDefaultInstance()));
-    var expected = ApiError.newBuilder()
-        .setMessage("unknown field Spec.Colour: leave it out or check its spelling")
-        .setCode(ApiErrorCode.API_ERROR_CODE_UNKNOWN_FIELD).setField("Spec.Colour");
+    var expected =
+        ApiError.newBuilder()
+            .setMessage("unknown field Spec.Colour: leave it out or check its spelling")
+            .setCode(ApiErrorCode.API_ERROR_CODE_UNKNOWN_FIELD)
+            .setField("Spec.Colour");
 
-    assertThat(ErrorResponses.answer(refusal, true)).isEqualTo(new Response.Json(400, ProtoJson.toJson(expected.build())));
+    assertThat(ErrorResponses.answer(refusal, true))
+        .isEqualTo(new Response.Json(400, ProtoJson.toJson(expected.build())));
     assertThat(ProtoJson.toJson(ApiError.getDefaultInstance()).keySet()).containsExactly("message");
   }
 

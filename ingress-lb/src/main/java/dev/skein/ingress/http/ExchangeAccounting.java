@@ -23,31 +23,33 @@ final class ExchangeAccounting {
   /// Counts the router's own answer if that answer is an error.
   static void countRefusal(HttpLoop loop, RequestDecision.Answer<BackendService> answer) {
     var visit = answer.visit();
-        int code = answer.status().code();
-        if (visit != null && code >= 400) {
-          visit.target().refused.increment();
-        } else if (code >= 400) {
-          loop.quota.refused("route");
-        }
+    int code = answer.status().code();
+    if (visit != null && code >= 400) {
+      visit.target().refused.increment();
+    } else if (code >= 400) {
+      loop.quota.refused("route");
+    }
   }
 
   /// Returns the cause of the router's own answer, or null if that answer is no gateway error.
   ///
   /// @param hasAuthCall whether an authenticator was asked
-  static GatewayCause.@Nullable At causeOf(RequestDecision.Answer<BackendService> answer, boolean hasAuthCall) {
+  static GatewayCause.@Nullable At causeOf(
+      RequestDecision.Answer<BackendService> answer, boolean hasAuthCall) {
     var visit = answer.visit();
-        int code = answer.status().code();
-        if (visit != null && visit.getsMaintenancePage()) {
-          return new GatewayCause.At(GatewayCause.MAINTENANCE, null);
-        } else if (hasAuthCall && code >= 502 && code <= 504) {
-          return new GatewayCause.At(GatewayCause.AUTH_FAILED, null);
-        } else if (answer.status().equals(HttpResponseStatus.SERVICE_UNAVAILABLE)) {
-          return new GatewayCause.At(GatewayCause.TOO_MANY_PASSWORDS, null);
-        }
+    int code = answer.status().code();
+    if (visit != null && visit.getsMaintenancePage()) {
+      return new GatewayCause.At(GatewayCause.MAINTENANCE, null);
+    } else if (hasAuthCall && code >= 502 && code <= 504) {
+      return new GatewayCause.At(GatewayCause.AUTH_FAILED, null);
+    } else if (answer.status().equals(HttpResponseStatus.SERVICE_UNAVAILABLE)) {
+      return new GatewayCause.At(GatewayCause.TOO_MANY_PASSWORDS, null);
+    }
     return null;
   }
 
-  static void countAnswer(HttpLoop loop, BackendService target, int status, GatewayCause.@Nullable At failure) {
+  static void countAnswer(
+      HttpLoop loop, BackendService target, int status, GatewayCause.@Nullable At failure) {
     target.answered(status);
     if (failure != null) {
       target.failures.add(failure, status, loop.now());
@@ -68,7 +70,13 @@ final class ExchangeAccounting {
   }
 
   /// @param dispatch null if the request was sent to no service
-  static void log(HttpLoop loop, RoutedRequest<BackendService> ended, @Nullable ReplicaDialer dispatch, int status, long bytesOut, GatewayCause.@Nullable At failure) {
+  static void log(
+      HttpLoop loop,
+      RoutedRequest<BackendService> ended,
+      @Nullable ReplicaDialer dispatch,
+      int status,
+      long bytesOut,
+      GatewayCause.@Nullable At failure) {
     var task = dispatch == null ? null : dispatch.taskId();
     if (failure != null && failure.replica() != null) {
       task = failure.replica().taskId;

@@ -18,29 +18,35 @@ import io.grpc.StatusException;
 import java.time.InstantSource;
 
 /// Carries out the control API's requests that show usage or rearrange tasks. Thread-safe.
-record CapacityRequests(ClusterStore store, MutationExecutor mutations, ClusterStats stats, IdSource ids, InstantSource clock) {
+record CapacityRequests(
+    ClusterStore store,
+    MutationExecutor mutations,
+    ClusterStats stats,
+    IdSource ids,
+    InstantSource clock) {
   StatsResponse usage(ReadScope scope, StatsRequest request) throws StatusException {
-          var view = new StatsView(scope, stats.fresh());
-          return switch (request.getKind()) {
-            case OBJECT_KIND_NODE -> view.of(ObjectLookup.node(scope.state(), request.getRef()));
-            case OBJECT_KIND_SERVICE -> view.of(ObjectLookup.service(scope, request.getRef()));
-            case OBJECT_KIND_UNSPECIFIED -> view.ofCluster();
-            default ->
-                throw Rejection.invalid(
-                    "there are no stats of kind %d: ask for a service, a node or nothing",
-                    request.getKindValue());
-          };
+    var view = new StatsView(scope, stats.fresh());
+    return switch (request.getKind()) {
+      case OBJECT_KIND_NODE -> view.of(ObjectLookup.node(scope.state(), request.getRef()));
+      case OBJECT_KIND_SERVICE -> view.of(ObjectLookup.service(scope, request.getRef()));
+      case OBJECT_KIND_UNSPECIFIED -> view.ofCluster();
+      default ->
+          throw Rejection.invalid(
+              "there are no stats of kind %d: ask for a service, a node or nothing",
+              request.getKindValue());
+    };
   }
 
-  RearrangeResponse rearrange(RearrangeRequest request) throws StatusException, InterruptedException {
-          var id = ids.next();
-          var now = clock.instant();
-          if (!request.getDryRun()) {
-            var done = mutations.commit(new RearrangeAdmission.Rearrange(request, id, now));
-            return RearrangeAdmission.answer(store.state(), id).toBuilder()
-                .setIndex(done.index())
-                .build();
-          }
-          return RearrangeAdmission.proposal(UnaryResponse.await(store.read()), request);
+  RearrangeResponse rearrange(RearrangeRequest request)
+      throws StatusException, InterruptedException {
+    var id = ids.next();
+    var now = clock.instant();
+    if (!request.getDryRun()) {
+      var done = mutations.commit(new RearrangeAdmission.Rearrange(request, id, now));
+      return RearrangeAdmission.answer(store.state(), id).toBuilder()
+          .setIndex(done.index())
+          .build();
+    }
+    return RearrangeAdmission.proposal(UnaryResponse.await(store.read()), request);
   }
 }

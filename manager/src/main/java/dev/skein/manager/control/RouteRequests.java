@@ -22,12 +22,17 @@ import java.util.concurrent.CompletableFuture;
 /// Carries out the control API's requests about routes and their certificates.
 ///
 /// A method that returns a future does not block. Thread-safe.
-record RouteRequests(ClusterStore store, MutationExecutor mutations, ClusterStats stats, ProblemTracker problems, InstantSource clock) {
+record RouteRequests(
+    ClusterStore store,
+    MutationExecutor mutations,
+    ClusterStats stats,
+    ProblemTracker problems,
+    InstantSource clock) {
   void list(ReadScope scope, ServerStream<RouteList> stream) throws InterruptedException {
-          var shown = scope.shown(problems.fresh(scope.state()));
-          for (var page : new RouteListing(scope, stats.fresh(), shown, clock.instant()).pages()) {
-            stream.send(page);
-          }
+    var shown = scope.shown(problems.fresh(scope.state()));
+    for (var page : new RouteListing(scope, stats.fresh(), shown, clock.instant()).pages()) {
+      stream.send(page);
+    }
   }
 
   CompletableFuture<RenewRouteResponse> renew(RenewRouteRequest request) {
@@ -37,15 +42,15 @@ record RouteRequests(ClusterStore store, MutationExecutor mutations, ClusterStat
 
   /// Returns the root certificate of the routes' authority. Creates a missing authority.
   RouteRoot root(ReadScope scope) throws StatusException, InterruptedException {
-          if (!ObjectLookup.cluster(scope.state()).hasRouteAuthority()) {
-            if (!scope.seesValues()) {
-              throw Rejection.notFound(
-                  "the cluster has no authority for routes yet: the first route that needs it"
-                      + " creates it");
-            }
-            var _ = mutations.commit(new CreateRouteAuthority(clock.instant()));
-          }
-          var authority = ObjectLookup.cluster(store.state()).getRouteAuthority();
-          return RouteRoot.newBuilder().setCertificate(authority.getCertificate()).build();
+    if (!ObjectLookup.cluster(scope.state()).hasRouteAuthority()) {
+      if (!scope.seesValues()) {
+        throw Rejection.notFound(
+            "the cluster has no authority for routes yet: the first route that needs it"
+                + " creates it");
+      }
+      var _ = mutations.commit(new CreateRouteAuthority(clock.instant()));
+    }
+    var authority = ObjectLookup.cluster(store.state()).getRouteAuthority();
+    return RouteRoot.newBuilder().setCertificate(authority.getCertificate()).build();
   }
 }

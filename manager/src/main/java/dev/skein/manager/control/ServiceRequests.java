@@ -27,48 +27,65 @@ import java.util.concurrent.CompletableFuture;
 /// Carries out the control API's requests about one service.
 ///
 /// A method that returns a future does not block. Thread-safe.
-record ServiceRequests(ClusterStore store, MutationExecutor mutations, ProblemTracker problems, IdSource ids, InstantSource clock) {
+record ServiceRequests(
+    ClusterStore store,
+    MutationExecutor mutations,
+    ProblemTracker problems,
+    IdSource ids,
+    InstantSource clock) {
   CompletableFuture<CreateServiceResponse> create(CreateServiceRequest request) {
-    return mutations.submit(new Mutation.CreateService(request, ids.next(), clock.instant())).thenApply(done ->
-            CreateServiceResponse.newBuilder()
-                .setId(done.admitted().id())
-                .addAllWarnings(done.admitted().warnings())
-                .setIndex(done.index())
-                .build());
+    return mutations
+        .submit(new Mutation.CreateService(request, ids.next(), clock.instant()))
+        .thenApply(
+            done ->
+                CreateServiceResponse.newBuilder()
+                    .setId(done.admitted().id())
+                    .addAllWarnings(done.admitted().warnings())
+                    .setIndex(done.index())
+                    .build());
   }
 
   CompletableFuture<UpdateServiceResponse> update(UpdateServiceRequest request) {
-    return mutations.submit(new Mutation.UpdateService(request, clock.instant())).thenApply(done ->
-            UpdateServiceResponse.newBuilder()
-                .setVersion(done.version())
-                .addAllWarnings(done.admitted().warnings())
-                .build());
+    return mutations
+        .submit(new Mutation.UpdateService(request, clock.instant()))
+        .thenApply(
+            done ->
+                UpdateServiceResponse.newBuilder()
+                    .setVersion(done.version())
+                    .addAllWarnings(done.admitted().warnings())
+                    .build());
   }
 
   /// Returns the warnings that an update would cause.
-  UpdateServiceResponse preview(UpdateServiceRequest request) throws StatusException, InterruptedException {
+  UpdateServiceResponse preview(UpdateServiceRequest request)
+      throws StatusException, InterruptedException {
     var update = new Mutation.UpdateService(request, clock.instant());
     var admitted = mutations.dryRun(UnaryResponse.await(store.read()), update);
     return UpdateServiceResponse.newBuilder().addAllWarnings(admitted.warnings()).build();
   }
 
   CompletableFuture<RemoveServiceResponse> remove(RemoveServiceRequest request) {
-    return mutations.submit(new Mutation.RemoveService(request)).thenApply(done ->
-            RemoveServiceResponse.newBuilder()
-                .setIndex(done.index())
-                .addAllWarnings(done.admitted().warnings())
-                .build());
+    return mutations
+        .submit(new Mutation.RemoveService(request))
+        .thenApply(
+            done ->
+                RemoveServiceResponse.newBuilder()
+                    .setIndex(done.index())
+                    .addAllWarnings(done.admitted().warnings())
+                    .build());
   }
 
-  ExplainServiceResponse explain(ReadScope scope, ExplainServiceRequest request) throws StatusException {
-          var service = ObjectLookup.service(scope, request.getRef());
-          var shown = scope.shown(problems.fresh(scope.state()));
-          return ServiceExplanation.shown(scope, service, shown, clock.instant());
+  ExplainServiceResponse explain(ReadScope scope, ExplainServiceRequest request)
+      throws StatusException {
+    var service = ObjectLookup.service(scope, request.getRef());
+    var shown = scope.shown(problems.fresh(scope.state()));
+    return ServiceExplanation.shown(scope, service, shown, clock.instant());
   }
 
-  ServiceConvergence convergence(ReadScope scope, ConvergenceRequest request) throws StatusException {
-          var service = ObjectLookup.service(scope, request.getRef());
-          return scope.redacted(
-              service, Convergence.of(scope.state(), service, request, clock.instant()));
+  ServiceConvergence convergence(ReadScope scope, ConvergenceRequest request)
+      throws StatusException {
+    var service = ObjectLookup.service(scope, request.getRef());
+    return scope.redacted(
+        service, Convergence.of(scope.state(), service, request, clock.instant()));
   }
 }

@@ -470,13 +470,18 @@ class AdmissionTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"8, NODE_CODE_RESTARTING, other words", "1, NODE_CODE_UNSPECIFIED, the daemon restarts; the node keeps its tasks until 2026-01-01T00:02:00Z"})
+  @CsvSource({
+    "8, NODE_CODE_RESTARTING, other words",
+    "1, NODE_CODE_UNSPECIFIED, the daemon restarts; the node keeps its tasks until"
+        + " 2026-01-01T00:02:00Z"
+  })
   void aWorkerWhoseDaemonHasStoppedIsRemovedWithoutForce(int level, NodeCode code, String message) {
     setLevel(level);
     var stopped =
         NodeStatus.newBuilder()
             .setState(NodeState.NODE_STATE_DISCONNECTED)
-            .setMessageCode(code).setMessage(message);
+            .setMessageCode(code)
+            .setMessage(message);
     addNode(worker("w1", "away").toBuilder().setStatus(stopped).build());
     admit(removeNode("away", false));
     assertThat(state().nodes().size()).isEqualTo(1);

@@ -125,9 +125,13 @@ class CertificateAuthorityServiceTest {
     stop();
     serve(new InMemoryStore());
     var stub = CertificateAuthorityGrpc.newBlockingStub(channel);
-    assertThatThrownBy(() -> stub.getRootCertificate(GetRootCertificateRequest.getDefaultInstance()))
+    assertThatThrownBy(
+            () -> stub.getRootCertificate(GetRootCertificateRequest.getDefaultInstance()))
         .hasMessage("UNAVAILABLE: this manager does not know the swarm's state yet; try again")
-        .extracting(e -> requireNonNull(Status.trailersFromThrowable(e)).get(CertificateAuthorityService.NO_STATE))
+        .extracting(
+            e ->
+                requireNonNull(Status.trailersFromThrowable(e))
+                    .get(CertificateAuthorityService.NO_STATE))
         .isNotNull();
   }
 }

@@ -86,7 +86,9 @@ public final class World {
 
   /// Sets the feature level of the cluster, which must exist.
   public World featureLevel(int level) {
-    change(ChangeSets.update(requireNonNull(state().cluster()).toBuilder().setFeatureLevel(level).build()));
+    change(
+        ChangeSets.update(
+            requireNonNull(state().cluster()).toBuilder().setFeatureLevel(level).build()));
     return this;
   }
 
@@ -254,7 +256,8 @@ public final class World {
             task,
             TaskStatus.newBuilder()
                 .setState(state)
-                .setErr(err).setErrCode(code)
+                .setErr(err)
+                .setErrCode(code)
                 .setTimestamp(Times.timestamp(now))
                 .build()));
     return this;

@@ -147,14 +147,22 @@ final class ProblemFinderTest {
   @Test
   void aHealthCheckThatCannotRunIsKnownByItsCodeAlone() {
     world.create(replicated("erp", 1)).workExcept(_ -> true);
-    world.report(world.slot("erp", 1), TaskState.TASK_STATE_RUNNING, TaskCode.TASK_CODE_UNCHECKED, "other words");
+    world.report(
+        world.slot("erp", 1),
+        TaskState.TASK_STATE_RUNNING,
+        TaskCode.TASK_CODE_UNCHECKED,
+        "other words");
 
     assertThat(ids()).containsExactly("replicas-failing/erp");
     assertThat(problems().getFirst().getCause()).endsWith(", but other words.");
   }
 
   @ParameterizedTest
-  @CsvSource({"TASK_CODE_MEMORY_KILL, other words", "TASK_CODE_UNSPECIFIED, 'task: non-zero exit (137), out of memory'", "TASK_CODE_UNSPECIFIED, the kernel killed a process of the task: out of memory"})
+  @CsvSource({
+    "TASK_CODE_MEMORY_KILL, other words",
+    "TASK_CODE_UNSPECIFIED, 'task: non-zero exit (137), out of memory'",
+    "TASK_CODE_UNSPECIFIED, the kernel killed a process of the task: out of memory"
+  })
   void aCrashLoopFollowsFromItsMemoryKills(TaskCode code, String error) {
     world.create(replicated("erp", 1)).work();
     for (var crashes = 0; crashes < 3; crashes++) {
@@ -162,15 +170,23 @@ final class ProblemFinderTest {
       world.report(world.slot("erp", 1), TaskState.TASK_STATE_FAILED, code, error).settle();
     }
 
-    assertThat(ids()).containsExactly("memory-kills/erp", "replicas-failing/erp < memory-kills/erp");
+    assertThat(ids())
+        .containsExactly("memory-kills/erp", "replicas-failing/erp < memory-kills/erp");
   }
 
   @ParameterizedTest
-  @CsvSource({"UPDATE_CODE_AUTOMATIC_ROLLBACK, other words", "UPDATE_CODE_UNSPECIFIED, rollback completed: update rolled back due to failure"})
+  @CsvSource({
+    "UPDATE_CODE_AUTOMATIC_ROLLBACK, other words",
+    "UPDATE_CODE_UNSPECIFIED, rollback completed: update rolled back due to failure"
+  })
   void anUpdateThatWasRolledBackHasFailed(UpdateCode code, String message) {
     var service = world.create(replicated("erp", 1)).work().service("erp").toBuilder();
-    service.getUpdateStatusBuilder().setState(UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED)
-        .setStartedAt(Times.timestamp(world.now())).setMessageCode(code).setMessage(message);
+    service
+        .getUpdateStatusBuilder()
+        .setState(UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED)
+        .setStartedAt(Times.timestamp(world.now()))
+        .setMessageCode(code)
+        .setMessage(message);
     world.change(ChangeSets.update(service.build()));
 
     assertThat(ids()).containsExactly("update-failed/erp");

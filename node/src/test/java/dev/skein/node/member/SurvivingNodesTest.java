@@ -106,7 +106,9 @@ class SurvivingNodesTest {
     trailers.put(CertificateAuthorityService.NO_STATE, "1");
 
     assertThat(isAnswer("other words", trailers)).isTrue();
-    assertThat(isAnswer("this manager does not know the swarm's state yet; try again", new Metadata())).isTrue();
+    assertThat(
+            isAnswer("this manager does not know the swarm's state yet; try again", new Metadata()))
+        .isTrue();
     assertThat(isAnswer("io exception", new Metadata())).isFalse();
   }
 

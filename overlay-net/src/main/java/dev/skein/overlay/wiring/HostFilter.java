@@ -21,7 +21,8 @@ final class HostFilter {
   /// The state of the host's packet filter before the last repair that succeeded.
   private List<Object> repairedFilter = List.of();
 
-  HostFilter(Underlay node, Supplier<NetworkTable> table, SandboxTable sandboxes, NetworkErrors problems) {
+  HostFilter(
+      Underlay node, Supplier<NetworkTable> table, SandboxTable sandboxes, NetworkErrors problems) {
     this.node = node;
     this.table = table;
     this.sandboxes = sandboxes;

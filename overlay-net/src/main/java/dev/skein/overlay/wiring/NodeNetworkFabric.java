@@ -194,8 +194,8 @@ public final class NodeNetworkFabric {
           var renamed = new NetworkSandbox(node, id);
           renamed.save(record);
           task.namespace().alias(renamed.namespace().file());
-      sandboxes.add(renamed);
-      sandboxes.forget(task);
+          sandboxes.add(renamed);
+          sandboxes.forget(task);
           task.stopServing();
           task.deleteFiles();
           problems.forget(part(task) + ",");
@@ -265,18 +265,19 @@ public final class NodeNetworkFabric {
   ///
   /// @param check whether to compare the links with the kernel's
   private List<NetworkSandbox> rewire(boolean check) {
-    return wiring.call(() -> {
-      if (check) {
-        problems.attempt("switch", bridges::check);
-        uplinks.forget();
-      }
-      followLinks(check);
-      var all = List.copyOf(sandboxes.values());
-      if (check && !all.isEmpty()) {
-        problems.attempt("uplinks", () -> repairUplinks(all));
-      }
-      return all;
-    });
+    return wiring.call(
+        () -> {
+          if (check) {
+            problems.attempt("switch", bridges::check);
+            uplinks.forget();
+          }
+          followLinks(check);
+          var all = List.copyOf(sandboxes.values());
+          if (check && !all.isEmpty()) {
+            problems.attempt("uplinks", () -> repairUplinks(all));
+          }
+          return all;
+        });
   }
 
   private void followLinks(boolean check) {

@@ -86,7 +86,8 @@ public record ConvergenceRules(
     var update = service.getUpdateStatus();
     return update.getState() == UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED
             && !request.getRollback()
-            && (request.hasObserved() || MessageCodes.of(update) != UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK)
+            && (request.hasObserved()
+                || MessageCodes.of(update) != UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK)
             && !service.hasPreviousSpec()
         ? failed("service rolled back: " + update.getMessage())
         : end(CONVERGENCE_STATE_CONVERGED, "");

@@ -11,10 +11,12 @@ import java.time.Instant;
 public final class Standbys {
   private Standbys() {}
 
-  /// Waits until the volume's standby on that node has everything that was written before this call.
+  /// Waits until the volume's standby on that node has everything that was written before this
+  /// call.
   public static void awaitCaughtUp(Cli cli, String volume, String node) throws Exception {
     var now = Instant.now();
-    var list = words("volume ls --cluster --format '{{.Name}} {{.StandbyNode}} {{.StandbyInstant}}'");
+    var list =
+        words("volume ls --cluster --format '{{.Name}} {{.StandbyNode}} {{.StandbyInstant}}'");
     Await.soon(
         "the standby of %s on %s is newer than %s".formatted(volume, node, now),
         () ->

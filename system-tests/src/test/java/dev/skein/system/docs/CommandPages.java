@@ -87,10 +87,12 @@ final class CommandPages {
         tables.entrySet().stream()
             .max(comparingLong(table -> rows.stream().filter(table.getValue()::contains).count()))
             .orElse(Map.entry("", List.of()));
-    var shared = options.stream().filter(flag -> closest.getValue().contains(option(flag))).toList();
+    var shared =
+        options.stream().filter(flag -> closest.getValue().contains(option(flag))).toList();
     if (shared.size() >= SHARED_MIN) {
       var names = shared.stream().map(flag -> "`--" + flag.name() + "`").collect(joining(", "));
-      addParagraph("Options as in " + link(closest.getKey(), closest.getKey()) + ": " + names + ".");
+      addParagraph(
+          "Options as in " + link(closest.getKey(), closest.getKey()) + ": " + names + ".");
       rows.removeAll(closest.getValue());
     }
     if (!rows.isEmpty()) {

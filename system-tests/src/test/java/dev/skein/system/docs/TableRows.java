@@ -34,7 +34,8 @@ final class TableRows {
 
   static String line(List<String> cells) {
     var line = new StringBuilder("|");
-    cells.forEach(cell -> line.append(cell.isEmpty() ? " |" : " " + cell.replace("|", "\\|") + " |"));
+    cells.forEach(
+        cell -> line.append(cell.isEmpty() ? " |" : " " + cell.replace("|", "\\|") + " |"));
     return line.toString();
   }
 

@@ -58,13 +58,20 @@ public final class ProgramSurface {
     var messages = new MessageSurface(classes.keySet());
     var metrics = classes.values().stream().flatMap(List::stream).filter(METRIC.asMatchPredicate());
     return Map.of(
-        "commands.txt", CommandSurface.entries(),
-        DefaultSurface.FILE, DefaultSurface.entries(classes.keySet()),
-        "routes.txt", routes(),
-        "protobuf.txt", messages.protobuf(),
-        "json.txt", messages.json(),
-        "variables.txt", variables(classes, checkout),
-        "metric-names.txt", metrics.toList());
+        "commands.txt",
+        CommandSurface.entries(),
+        DefaultSurface.FILE,
+        DefaultSurface.entries(classes.keySet()),
+        "routes.txt",
+        routes(),
+        "protobuf.txt",
+        messages.protobuf(),
+        "json.txt",
+        messages.json(),
+        "variables.txt",
+        variables(classes, checkout),
+        "metric-names.txt",
+        metrics.toList());
   }
 
   /// The program's classes, each with its string constants.

@@ -21,7 +21,8 @@ final class CodeInvariant {
   static void check(Object object) {
     var codes = codes(object);
     if (codes != null && !codes.stored.equals(codes.ofWords)) {
-      throw new Violation("the code %s does not match its message: %s".formatted(codes.stored, object));
+      throw new Violation(
+          "the code %s does not match its message: %s".formatted(codes.stored, object));
     }
   }
 
@@ -36,10 +37,20 @@ final class CodeInvariant {
       case Task task -> codes(task.getStatus());
       case Node node -> codes(node.getStatus());
       case Service service -> codes(service.getUpdateStatus());
-      case TaskStatus status when status.getErrCodeValue() != 0 -> new Codes(status.getErrCode(), MessageCodes.of(status.toBuilder().clearErrCode().build()));
-      case NodeStatus status when status.getMessageCodeValue() != 0 -> new Codes(status.getMessageCode(), MessageCodes.of(status.toBuilder().clearMessageCode().build()));
-      case UpdateStatus status when status.getMessageCodeValue() != 0 -> new Codes(status.getMessageCode(), MessageCodes.of(status.toBuilder().clearMessageCode().build()));
-      case VolumeJob job when job.getMessageCodeValue() != 0 -> new Codes(job.getMessageCode(), MessageCodes.of(job.toBuilder().clearMessageCode().build()));
+      case TaskStatus status when status.getErrCodeValue() != 0 ->
+          new Codes(
+              status.getErrCode(), MessageCodes.of(status.toBuilder().clearErrCode().build()));
+      case NodeStatus status when status.getMessageCodeValue() != 0 ->
+          new Codes(
+              status.getMessageCode(),
+              MessageCodes.of(status.toBuilder().clearMessageCode().build()));
+      case UpdateStatus status when status.getMessageCodeValue() != 0 ->
+          new Codes(
+              status.getMessageCode(),
+              MessageCodes.of(status.toBuilder().clearMessageCode().build()));
+      case VolumeJob job when job.getMessageCodeValue() != 0 ->
+          new Codes(
+              job.getMessageCode(), MessageCodes.of(job.toBuilder().clearMessageCode().build()));
       default -> null;
     };
   }

@@ -20,7 +20,10 @@ final class Trace {
   static List<String> lines(Commit commit, Instant now) {
     var lines = new ArrayList<String>();
     for (var change : commit.changes()) {
-      lines.add("%s %5d %s".formatted(now, commit.index(), text(change) + CodeInvariant.suffix(change.object())));
+      lines.add(
+          "%s %5d %s"
+              .formatted(
+                  now, commit.index(), text(change) + CodeInvariant.suffix(change.object())));
     }
     return lines;
   }

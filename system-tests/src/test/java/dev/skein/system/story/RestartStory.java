@@ -18,7 +18,8 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 
-/// Tasks go on while their daemon is away (docs/reference/nodes.md). The tests are consecutive steps.
+/// Tasks go on while their daemon is away (docs/reference/nodes.md). The tests are consecutive
+/// steps.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 abstract class RestartStory {
   /// Longer than the five heartbeats that a daemon gets without an announcement.

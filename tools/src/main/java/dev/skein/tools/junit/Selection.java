@@ -12,8 +12,8 @@ import java.util.regex.Pattern;
 /// The tests that the arguments of `tools/junit` choose.
 ///
 /// A pattern is `Class`, `Class$Nested` or either with `#method`. The class may have the end of its
-/// package before it, `*` stands for any text, and `+` separates alternatives. A leading `!` leaves the
-/// matching tests out. `--fast` and `--slow` divide the tests by [#SLOW_TAGS].
+/// package before it, `*` stands for any text, and `+` separates alternatives. A leading `!` leaves
+/// the matching tests out. `--fast` and `--slow` divide the tests by [#SLOW_TAGS].
 public final class Selection {
 
   /// A test with one of these tags needs root, over five seconds, or more than a JDK.

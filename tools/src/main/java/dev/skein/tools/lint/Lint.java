@@ -29,7 +29,10 @@ public final class Lint {
   public static void main(String[] words) throws IOException {
     var scope = Scope.valueOf(words[0]);
     var changed =
-        new String(System.in.readAllBytes(), UTF_8).lines().map(Path::of).collect(Collectors.toSet());
+        new String(System.in.readAllBytes(), UTF_8)
+            .lines()
+            .map(Path::of)
+            .collect(Collectors.toSet());
     var styleChecks = checksIn(Path.of("config/changed-file-checks.txt"));
     var out = new PrintWriter(System.out, true, UTF_8);
     var passed = true;
@@ -44,7 +47,8 @@ public final class Lint {
         var others = sources.stream().filter(file -> !strict.contains(file)).toList();
         if (!sources.isEmpty()) {
           out.printf(
-              "lint: %s: %d files, %d with every check%n", set.root(), sources.size(), strict.size());
+              "lint: %s: %d files, %d with every check%n",
+              set.root(), sources.size(), strict.size());
         }
         passed &= CompilerChecks.pass(set, strict, List.of(), out);
         passed &= CompilerChecks.pass(set, others, styleChecks, out);

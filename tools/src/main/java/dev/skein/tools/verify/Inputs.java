@@ -14,7 +14,6 @@ import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.regex.MatchResult;
@@ -69,7 +68,8 @@ final class Inputs {
     var source = TEST_SOURCE.matcher(name);
     if (source.matches()) {
       testSourcesByClass.computeIfAbsent(source.group(1), _ -> new ArrayList<>()).add(name);
-      var names = CLASS_NAME.matcher(COMMENT.matcher(new String(content, UTF_8)).replaceAll("")).results();
+      var names =
+          CLASS_NAME.matcher(COMMENT.matcher(new String(content, UTF_8)).replaceAll("")).results();
       classesNamedIn.put(name, names.map(MatchResult::group).distinct().toList());
     }
   }

@@ -50,6 +50,7 @@ record Part(
     var at = words.indexOf("tools/junit");
     return at < 0
         ? Optional.empty()
-        : Optional.of(new Tests(words.get(at + 1), new Selection(words.subList(at + 2, words.size()))));
+        : Optional.of(
+            new Tests(words.get(at + 1), new Selection(words.subList(at + 2, words.size()))));
   }
 }

@@ -53,7 +53,11 @@ final class PartList {
           fields.length == 4 && name.matches() && !fields[3].isEmpty(),
           "expected NAME | TIME | INPUTS | COMMAND");
       for (var each : name.group(2) == null ? List.of("") : words(name.group(2))) {
-        add(name.group(1) + each, fields[1], fields[2].replace("{}", each), fields[3].replace("{}", each));
+        add(
+            name.group(1) + each,
+            fields[1],
+            fields[2].replace("{}", each),
+            fields[3].replace("{}", each));
       }
     }
   }

@@ -14,11 +14,12 @@ import java.util.stream.Stream;
 /// What the command line of `./verify` asks for.
 ///
 /// @param run `fast`, `quick`, `full`, `release` or `only`
-/// @param subject the module of `quick`, the tests of `only`, globs for the names of parts, or empty
+/// @param subject the module of `quick`, the tests of `only`, globs for the names of parts, or
+///     empty
 record Request(String run, String subject) {
   private static final String FULL =
-      "the slow tests, the tests that need root or other programs, most stories, and the short gate:"
-          + " sudo ./verify --full";
+      "the slow tests, the tests that need root or other programs, most stories, and the short"
+          + " gate: sudo ./verify --full";
   private static final String RELEASE =
       "the long stories, the long gate, earlier releases, packages, whole machines and fuzzing:"
           + " sudo ./verify --release";
@@ -63,7 +64,8 @@ record Request(String run, String subject) {
         var name = top.relativize(module).toString();
         if (!name.equals("chaos-tests") && !new Selection(patterns).classes(module).isEmpty()) {
           var command = "tools/junit %s -Dskein.release=true '%s'";
-          parts.add(unlisted("only-" + name, command.formatted(name, String.join("' '", patterns))));
+          parts.add(
+              unlisted("only-" + name, command.formatted(name, String.join("' '", patterns))));
         }
       }
     }

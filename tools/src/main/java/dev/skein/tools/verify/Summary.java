@@ -23,7 +23,8 @@ final class Summary {
 
   private static final int LOG_LINES_MAX = 25;
   private static final Pattern FINDING =
-      Pattern.compile("BROKEN |NOT CAUGHT|VIOLATED|undecided| lost: |: (warning|error): |^Forbidden |^  in ");
+      Pattern.compile(
+          "BROKEN |NOT CAUGHT|VIOLATED|undecided| lost: |: (warning|error): |^Forbidden |^  in ");
 
   private final List<String> slow = new ArrayList<>();
   private final Map<String, Set<String>> skippedByReason = new TreeMap<>();
@@ -47,7 +48,10 @@ final class Summary {
     } else if (failed == failedBefore) {
       failed++;
       var all = lines(log);
-      addLast(all.subList(0, Math.max(0, all.size() - LOG_LINES_MAX)).stream().filter(FINDING.asPredicate()).toList());
+      addLast(
+          all.subList(0, Math.max(0, all.size() - LOG_LINES_MAX)).stream()
+              .filter(FINDING.asPredicate())
+              .toList());
       addLast(all);
       failures.add("  again: " + part.command());
     } else {
@@ -66,7 +70,9 @@ final class Summary {
       }
       case SKIPPED -> {
         skipped++;
-        skippedByReason.computeIfAbsent(result.detail(), _ -> new TreeSet<>()).add(result.className());
+        skippedByReason
+            .computeIfAbsent(result.detail(), _ -> new TreeSet<>())
+            .add(result.className());
       }
       case CLASS_ENDED -> {
         var took = Duration.ofMillis(Long.parseLong("0" + result.detail()));
@@ -84,7 +90,9 @@ final class Summary {
   }
 
   private static List<String> lines(Path file) throws IOException {
-    return Files.exists(file) ? new String(Files.readAllBytes(file), UTF_8).lines().toList() : List.of();
+    return Files.exists(file)
+        ? new String(Files.readAllBytes(file), UTF_8).lines().toList()
+        : List.of();
   }
 
   boolean hasFailures() {
@@ -97,7 +105,8 @@ final class Summary {
         skippedByReason.entrySet().stream()
             .map(entry -> entry.getKey() + ": " + String.join(", ", entry.getValue()))
             .toList();
-    return section("Slow classes among the fast tests; on an idle machine, consider @Tag(\"slow\")", slow)
+    return section(
+            "Slow classes among the fast tests; on an idle machine, consider @Tag(\"slow\")", slow)
         + section("Skipped", skips)
         + section("Left out", leftOut)
         + section("Failed", failures)

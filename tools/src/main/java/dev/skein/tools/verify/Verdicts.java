@@ -58,7 +58,8 @@ final class Verdicts {
       var verdict = parse(lines.get(i));
       verdict.ifPresent(all::add);
       if (verdict.isEmpty() && !lines.get(i).isEmpty()) {
-        warnings.accept("verify: line %d of %s is no verdict, and is ignored".formatted(i + 1, file));
+        warnings.accept(
+            "verify: line %d of %s is no verdict, and is ignored".formatted(i + 1, file));
       }
     }
     all.sort(Comparator.comparing(Verdict::ended));

@@ -60,7 +60,9 @@ public final class Verify {
     int code;
     try {
       var top = Path.of("").toAbsolutePath();
-      var verify = new Verify(top, new Request(words[1], words[2]), Path.of(words[3]), words[4], IO::println);
+      var verify =
+          new Verify(
+              top, new Request(words[1], words[2]), Path.of(words[3]), words[4], IO::println);
       var started = Instant.ofEpochSecond(Long.parseLong(words[5]));
       var time = words[6].isEmpty() ? ChronoUnit.YEARS.getDuration() : Durations.parse(words[6]);
       code = words[0].equals("status") ? verify.status() : verify.run(started, time);
@@ -72,7 +74,8 @@ public final class Verify {
       code = FAILED;
     } catch (ExecutionException e) {
       var cause = e.getCause();
-      System.err.println("verify: " + (cause instanceof InterruptedException ? "interrupted" : cause));
+      System.err.println(
+          "verify: " + (cause instanceof InterruptedException ? "interrupted" : cause));
       code = FAILED;
     }
     System.exit(code);
@@ -87,7 +90,8 @@ public final class Verify {
       for (var part : parts) {
         var last = verdicts.latest(part).map(Verify::describe).orElse("");
         var time = Durations.print(verdicts.estimate(part));
-        out.accept("%-9s  %-34s %6s  %s".formatted(word(standing), part.name(), time, last).strip());
+        out.accept(
+            "%-9s  %-34s %6s  %s".formatted(word(standing), part.name(), time, last).strip());
       }
     }
     var due = chosen.stream().filter(part -> standing(part).isDue()).toList();
@@ -100,17 +104,21 @@ public final class Verify {
   }
 
   private static String describe(Verdict verdict) {
-    return (verdict.passed() ? "last passed " : "last failed ") + verdict.ended().truncatedTo(ChronoUnit.SECONDS);
+    return (verdict.passed() ? "last passed " : "last failed ")
+        + verdict.ended().truncatedTo(ChronoUnit.SECONDS);
   }
 
   /// Runs the due parts that should end within `time` of `started`, and returns the exit code.
-  int run(Instant started, Duration time) throws IOException, InterruptedException, ExecutionException {
+  int run(Instant started, Duration time)
+      throws IOException, InterruptedException, ExecutionException {
     var due = new ArrayList<>(chosen);
     var leftOut = new ArrayList<>(request.leftOut());
     if (request.resumes()) {
       due.removeIf(part -> !standing(part).isDue());
       due.sort(verdicts.byUrgency());
-      out.accept("verify: %d of %d parts have passed on this build".formatted(chosen.size() - due.size(), chosen.size()));
+      out.accept(
+          "verify: %d of %d parts have passed on this build"
+              .formatted(chosen.size() - due.size(), chosen.size()));
     }
     var schedule = new Schedule(due, all, verdicts::estimate);
     var summary = new Summary();
@@ -129,7 +137,8 @@ public final class Verify {
     }
     for (var part : chosen) {
       if (standing(part) == Standing.FLAKY) {
-        out.accept("verify: FLAKY    %s has both failed and passed on this build".formatted(part.name()));
+        out.accept(
+            "verify: FLAKY    %s has both failed and passed on this build".formatted(part.name()));
       }
     }
     if (!schedule.waiting().isEmpty()) {
@@ -139,7 +148,8 @@ public final class Verify {
     return summary.hasFailures() ? FAILED : schedule.waiting().isEmpty() ? 0 : UNFINISHED;
   }
 
-  private void follow(Schedule schedule, CompletionService<Outcome> outcomes, Instant end, Summary summary)
+  private void follow(
+      Schedule schedule, CompletionService<Outcome> outcomes, Instant end, Summary summary)
       throws IOException, InterruptedException, ExecutionException {
     var runner = new PartRunner(top, top.resolve("target/verify"));
     runner.sweepAll();
@@ -165,11 +175,17 @@ public final class Verify {
     if (key != null) {
       verdicts.add(new Verdict(Instant.now(), name, key, outcome.took(), outcome.passed()));
     }
-    out.accept("verify: %s   %s in %s".formatted(outcome.passed() ? "passed" : "FAILED", name, Durations.print(outcome.took())));
+    out.accept(
+        "verify: %s   %s in %s"
+            .formatted(
+                outcome.passed() ? "passed" : "FAILED", name, Durations.print(outcome.took())));
   }
 
   private String remainder(List<Part> parts) {
-    var seconds = parts.stream().mapToLong(part -> verdicts.estimate(part).toSeconds() / Math.max(1, part.parallel())).sum();
+    var seconds =
+        parts.stream()
+            .mapToLong(part -> verdicts.estimate(part).toSeconds() / Math.max(1, part.parallel()))
+            .sum();
     return "%d of the parts are still due, which takes about %d min: ./verify --%s"
         .formatted(parts.size(), Math.ceilDiv(seconds, 60), request.run());
   }

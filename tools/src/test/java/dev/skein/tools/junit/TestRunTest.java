@@ -52,7 +52,8 @@ class TestRunTest {
 
   private static List<String> run(Class<?> tests, Predicate<String> maySkip, String... arguments) {
     var results = new ArrayList<Result>();
-    var reporter = new Reporter(new PrintStream(OutputStream.nullOutputStream()), maySkip, results::add);
+    var reporter =
+        new Reporter(new PrintStream(OutputStream.nullOutputStream()), maySkip, results::add);
     TestRun.run(List.of(tests.getName()), new Selection(List.of(arguments)), reporter);
     return results.stream()
         .map(result -> Result.parse(result.line()).orElseThrow())
@@ -64,13 +65,15 @@ class TestRunTest {
   @Test
   void fastAndSlowDivideTheTests() {
     assertThat(run(Sample.class, _ -> true, "--fast"))
-        .containsExactlyInAnyOrder("PASSED passes()", "SKIPPED lacksAProgram()", "SKIPPED lacksADriver()");
+        .containsExactlyInAnyOrder(
+            "PASSED passes()", "SKIPPED lacksAProgram()", "SKIPPED lacksADriver()");
     assertThat(run(Sample.class, _ -> true, "--slow")).containsExactly("FAILED fails()");
   }
 
   @Test
   void aMissingProgramFailsARelease() throws IOException {
-    assertThat(run(Sample.class, TestRun.listedIn(Path.of("../config/release-skips.txt")), "*#lacks*"))
+    assertThat(
+            run(Sample.class, TestRun.listedIn(Path.of("../config/release-skips.txt")), "*#lacks*"))
         .containsExactlyInAnyOrder("FAILED lacksAProgram()", "SKIPPED lacksADriver()");
   }
 
@@ -81,11 +84,20 @@ class TestRunTest {
 
   @ParameterizedTest
   @CsvSource({
-    "LabTest, true", "abTest, false", "LabTest$Lan, true", "LabTest$La, false", "LabTest#jo*, true",
-    "LabTest$Lan#leaves+joins, true", "LabTest#leaves, false", "vm.*, true", "dev/vm/**/*Test, true",
-    "!LabTest, false", "!LabTest$Vm, true"
+    "LabTest, true",
+    "abTest, false",
+    "LabTest$Lan, true",
+    "LabTest$La, false",
+    "LabTest#jo*, true",
+    "LabTest$Lan#leaves+joins, true",
+    "LabTest#leaves, false",
+    "vm.*, true",
+    "dev/vm/**/*Test, true",
+    "!LabTest, false",
+    "!LabTest$Vm, true"
   })
   void aPatternChoosesTests(String pattern, boolean isChosen) {
-    assertThat(new Selection(List.of(pattern)).chooses("dev.vm.LabTest$Lan", "joins", Set.of())).isEqualTo(isChosen);
+    assertThat(new Selection(List.of(pattern)).chooses("dev.vm.LabTest$Lan", "joins", Set.of()))
+        .isEqualTo(isChosen);
   }
 }

@@ -5,8 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
 import javax.tools.ToolProvider;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -33,14 +31,38 @@ class LintTest {
   void everyFileIsCheckedForBugsAndChangedFilesAlsoForStyle() throws Exception {
     var classPath = Files.readString(Path.of("target/run.classpath"));
     var sources = Files.createDirectories(module.resolve("src/main/java/a"));
-    var marked = Files.writeString(sources.resolve("package-info.java"), "@org.jspecify.annotations.NullMarked package a;");
+    var marked =
+        Files.writeString(
+            sources.resolve("package-info.java"),
+            "@org.jspecify.annotations.NullMarked package a;");
     var changed = Files.writeString(sources.resolve("Changed.java"), FAULTY.formatted("Changed"));
     var old = Files.writeString(sources.resolve("Old.java"), FAULTY.formatted("Old"));
-    assertThat(ToolProvider.getSystemJavaCompiler().run(null, null, null, "-cp", classPath, "-d", module + "/target/classes", marked.toString(), changed.toString(), old.toString())).isZero();
+    assertThat(
+            ToolProvider.getSystemJavaCompiler()
+                .run(
+                    null,
+                    null,
+                    null,
+                    "-cp",
+                    classPath,
+                    "-d",
+                    module + "/target/classes",
+                    marked.toString(),
+                    changed.toString(),
+                    old.toString()))
+        .isZero();
     Files.writeString(module.resolve("target/run.classpath"), classPath);
 
     var lint =
-        new ProcessBuilder(System.getProperty("java.home") + "/bin/java", "-XX:TieredStopAtLevel=1", "@tools/lint.flags", "-cp", "tools/target/classes:" + classPath, Lint.class.getName(), "BUGS", module.toString())
+        new ProcessBuilder(
+                System.getProperty("java.home") + "/bin/java",
+                "-XX:TieredStopAtLevel=1",
+                "@tools/lint.flags",
+                "-cp",
+                "tools/target/classes:" + classPath,
+                Lint.class.getName(),
+                "BUGS",
+                module.toString())
             .directory(Path.of("..").toFile())
             .redirectInput(Files.writeString(module.resolve("changed"), changed + "\n").toFile())
             .redirectErrorStream(true)

@@ -41,7 +41,8 @@ class PartListTest {
   @Test
   void everyTestClassRunsOnceInCiAndAlsoInARelease() throws IOException {
     var full = of("full").stream().flatMap(part -> part.tests().stream()).toList();
-    var release = new ArrayList<>(of("release").stream().flatMap(part -> part.tests().stream()).toList());
+    var release =
+        new ArrayList<>(of("release").stream().flatMap(part -> part.tests().stream()).toList());
     // system-tests/upgrade runs it.
     release.add(new Part.Tests("system-tests", new Selection(List.of("UpgradeStoryTest"))));
     var files = inputs.matches("*/src/test/java/**Test.java");
@@ -49,18 +50,30 @@ class PartListTest {
     for (var file : files) {
       var module = file.replaceFirst("/.*", "").replace("chaos-tests", "system-tests");
       var outer = file.replaceAll(".*/src/test/java/|\\.java$", "").replace('/', '.');
-      var nested = NESTED.matcher(Files.readString(TOP.resolve(file))).results().map(each -> outer + "$" + each.group(1)).toList();
+      var nested =
+          NESTED
+              .matcher(Files.readString(TOP.resolve(file)))
+              .results()
+              .map(each -> outer + "$" + each.group(1))
+              .toList();
       for (var name : nested.isEmpty() ? List.of(outer) : nested) {
         for (var tags : List.of(Set.<String>of(), Set.of("slow"))) {
-          assertThat(count(full, module, name, tags)).as("parts of --full with %s %s", name, tags).isOne();
-          assertThat(count(release, module, name, tags)).as("parts of --release with %s %s", name, tags).isPositive();
+          assertThat(count(full, module, name, tags))
+              .as("parts of --full with %s %s", name, tags)
+              .isOne();
+          assertThat(count(release, module, name, tags))
+              .as("parts of --release with %s %s", name, tags)
+              .isPositive();
         }
       }
     }
   }
 
   private static long count(List<Part.Tests> all, String module, String name, Set<String> tags) {
-    return all.stream().filter(tests -> tests.module().equals(module) && tests.selection().chooses(name, "test", tags)).count();
+    return all.stream()
+        .filter(
+            tests -> tests.module().equals(module) && tests.selection().chooses(name, "test", tags))
+        .count();
   }
 
   @Test
@@ -69,7 +82,14 @@ class PartListTest {
     assertThat(inputs.matches("system-tests/released/*/stories.txt"))
         .isNotEmpty()
         .map(file -> Path.of(file).getName(2).toString())
-        .allSatisfy(each -> assertThat(names).contains("mixed-" + each, "replay-1-" + each, "replay-2-" + each, "replay-3-" + each));
+        .allSatisfy(
+            each ->
+                assertThat(names)
+                    .contains(
+                        "mixed-" + each,
+                        "replay-1-" + each,
+                        "replay-2-" + each,
+                        "replay-3-" + each));
     assertThat(inputs.matches("**/system/parser/*PropertyTest.java"))
         .isNotEmpty()
         .map(file -> file.replaceFirst(".*/(\\w+)PropertyTest.java", "fuzz-$1"))
@@ -78,7 +98,10 @@ class PartListTest {
 
   @Test
   void onlyTheUnbrokenGateIsLongerThanTwentyMinutes() {
-    assertThat(parts).filteredOn(part -> part.expected().compareTo(Duration.ofMinutes(20)) > 0).map(Part::name).containsExactly("unbroken-gate");
+    assertThat(parts)
+        .filteredOn(part -> part.expected().compareTo(Duration.ofMinutes(20)) > 0)
+        .map(Part::name)
+        .containsExactly("unbroken-gate");
   }
 
   @Test
@@ -87,7 +110,9 @@ class PartListTest {
         .filteredOn(glob -> inputs.matches(glob).isEmpty())
         .containsExactly(Inputs.PROGRAMS);
     var files = inputs.files(named("story-Core"));
-    assertThat(inputs.matches("*/src/main/**")).filteredOn(file -> !files.contains(file)).allMatch(file -> file.matches("(bench|tools)/.*"));
+    assertThat(inputs.matches("*/src/main/**"))
+        .filteredOn(file -> !files.contains(file))
+        .allMatch(file -> file.matches("(bench|tools)/.*"));
   }
 
   @Test
@@ -101,9 +126,14 @@ class PartListTest {
   @Test
   void onlyThePartsThatReadTheManualDependOnIt() {
     assertThat(of("release"))
-        .filteredOn(part -> part.inputs().stream().flatMap(glob -> inputs.matches(glob).stream()).anyMatch(file -> file.endsWith(".md")))
+        .filteredOn(
+            part ->
+                part.inputs().stream()
+                    .flatMap(glob -> inputs.matches(glob).stream())
+                    .anyMatch(file -> file.endsWith(".md")))
         .map(Part::name)
-        .containsExactlyInAnyOrder("manual-pages", "manual-commands", "format", "story-Monitoring", "story-Tutorial");
+        .containsExactlyInAnyOrder(
+            "manual-pages", "manual-commands", "format", "story-Monitoring", "story-Tutorial");
   }
 
   private static Part named(String name) {
@@ -121,7 +151,8 @@ class PartListTest {
     "'', ../a | 1m | | true, expected NAME"
   })
   void aWrongLineIsNamed(String first, String second, String problem) {
-    assertThatThrownBy(() -> PartList.parse(List.of(first, second))).hasMessageContainingAll("line 2", problem);
+    assertThatThrownBy(() -> PartList.parse(List.of(first, second)))
+        .hasMessageContainingAll("line 2", problem);
   }
 
   @Test
@@ -131,7 +162,8 @@ class PartListTest {
       var text = new StringBuilder(String.join("\n", lines));
       text.setCharAt(random.nextInt(text.length()), "|{}[]@=,\n ".charAt(random.nextInt(10)));
       try {
-        assertThat(PartList.parse(text.toString().lines().toList())).allMatch(part -> part.name().matches("[\\w-]+"));
+        assertThat(PartList.parse(text.toString().lines().toList()))
+            .allMatch(part -> part.name().matches("[\\w-]+"));
       } catch (IllegalArgumentException e) {
         assertThat(e).hasMessageStartingWith("config/parts.txt, line ");
       }

@@ -47,7 +47,8 @@ class VerifyTest {
 
   private Verify verify(String run, String subject) throws IOException {
     said.clear();
-    return new Verify(top, new Request(run, subject), directory.resolve("verdicts"), programs, said::add);
+    return new Verify(
+        top, new Request(run, subject), directory.resolve("verdicts"), programs, said::add);
   }
 
   private int release(int minutes) throws Exception {
@@ -55,7 +56,10 @@ class VerifyTest {
   }
 
   private List<String> started() {
-    return said.stream().filter(line -> line.startsWith("verify: started")).map(line -> line.replaceFirst(".* ", "")).toList();
+    return said.stream()
+        .filter(line -> line.startsWith("verify: started"))
+        .map(line -> line.replaceFirst(".* ", ""))
+        .toList();
   }
 
   private String status(int code) throws IOException {
@@ -97,7 +101,9 @@ class VerifyTest {
     release(60);
     assertThat(verify("fast", "").run(Instant.now(), Duration.ofHours(1))).isZero();
     assertThat(started()).containsExactly("code", "manual");
-    assertThat(said.getLast()).contains("./verify --full", "./verify --release").endsWith("2 passed, 0 failed, 0 skipped");
+    assertThat(said.getLast())
+        .contains("./verify --full", "./verify --release")
+        .endsWith("2 passed, 0 failed, 0 skipped");
   }
 
   @Test
@@ -117,7 +123,8 @@ class VerifyTest {
   @Test
   void aTornLineCostsNoOtherVerdict() throws Exception {
     release(10);
-    Files.writeString(directory.resolve("verdicts"), "2026-01-01T00:00:00Z manual 1 2s pas", APPEND);
+    Files.writeString(
+        directory.resolve("verdicts"), "2026-01-01T00:00:00Z manual 1 2s pas", APPEND);
     release(60);
     assertThat(status(0)).contains("line 2 of", "passed code", "passed manual");
   }
@@ -136,11 +143,13 @@ class VerifyTest {
     var part = PartList.parse(List.of("hangs | 1s | | sleep 1000")).getFirst();
     var outcome = new PartRunner(top, top.resolve("target")).run(part, Duration.ofMillis(300));
     assertThat(outcome.problem()).startsWith("it has not ended");
-    assertThat(ProcessHandle.current().descendants()).noneMatch(each -> each.info().command().orElse("").endsWith("sleep"));
+    assertThat(ProcessHandle.current().descendants())
+        .noneMatch(each -> each.info().command().orElse("").endsWith("sleep"));
   }
 
   @Test
   void aMistypedPartIsRefused() {
-    assertThatThrownBy(() -> verify("release", "man*,cdoe")).hasMessageContaining("no part is named \"cdoe\"");
+    assertThatThrownBy(() -> verify("release", "man*,cdoe"))
+        .hasMessageContaining("no part is named \"cdoe\"");
   }
 }

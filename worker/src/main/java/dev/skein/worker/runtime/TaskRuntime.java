@@ -138,7 +138,8 @@ public interface TaskRuntime extends AutoCloseable {
     return Map.of();
   }
 
-  /// The ids of the tasks that still run although a process of theirs was killed for lack of memory.
+  /// The ids of the tasks that still run although a process of theirs was killed for lack of
+  /// memory.
   default List<String> memoryKillSurvivors() throws IOException {
     return List.of();
   }

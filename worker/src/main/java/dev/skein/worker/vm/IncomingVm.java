@@ -10,5 +10,4 @@ import java.util.Map;
 /// @param bytes the sizes of the disks, by [VmDisk#node]
 /// @param seed see [RunningVm#seed]
 @SuppressWarnings("ArrayRecordComponent")
-public record IncomingVm(
-      Path volumes, Map<String, Long> bytes, byte[] seed, VmIdentity identity) {}
+public record IncomingVm(Path volumes, Map<String, Long> bytes, byte[] seed, VmIdentity identity) {}

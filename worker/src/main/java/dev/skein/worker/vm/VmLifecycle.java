@@ -38,7 +38,13 @@ final class VmLifecycle {
   private final InstantSource clock;
   private final KeyedLock cleaning = new KeyedLock();
 
-  VmLifecycle(VmTable table, VmImages images, VolumeStore store, DiskVolumes volumes, VmCheckpoints checkpoints, InstantSource clock) {
+  VmLifecycle(
+      VmTable table,
+      VmImages images,
+      VolumeStore store,
+      DiskVolumes volumes,
+      VmCheckpoints checkpoints,
+      InstantSource clock) {
     this.table = table;
     this.images = images;
     this.store = store;
@@ -48,22 +54,22 @@ final class VmLifecycle {
   }
 
   PreparedVm prepare(TaskSpec spec, VmImages.Image image, VmSupport node, PreparedVm.Volumes places)
-        throws RuntimeRejection, IOException {
-      var id = spec.id();
-      if (table.started().containsKey(id)) {
-        throw new RuntimeRejection("task " + id + " exists on this node already");
-      }
-      table.processes();
-      // An earlier daemon may have prepared the task.
-      remove(id);
-      try {
-        table.directory(id).create();
-        return new PreparedVm(spec, table.directory(id), image, images.hold(id, image), node, places);
-      } catch (IOException | RuntimeException | RuntimeRejection e) {
-        remove(id);
-        throw e;
-      }
+      throws RuntimeRejection, IOException {
+    var id = spec.id();
+    if (table.started().containsKey(id)) {
+      throw new RuntimeRejection("task " + id + " exists on this node already");
     }
+    table.processes();
+    // An earlier daemon may have prepared the task.
+    remove(id);
+    try {
+      table.directory(id).create();
+      return new PreparedVm(spec, table.directory(id), image, images.hold(id, image), node, places);
+    } catch (IOException | RuntimeException | RuntimeRejection e) {
+      remove(id);
+      throw e;
+    }
+  }
 
   RunningVm launch(
       String id,
@@ -143,16 +149,16 @@ final class VmLifecycle {
 
   /// Launches a VM that waits for its migration.
   RunningVm receive(String id, PreparedVm prepared, StartResources given, IncomingVm arrival)
-        throws RuntimeRejection, IOException {
-      Files.createFile(table.directory(id).hold());
-      Files.createFile(table.directory(id).arriving());
-      try {
-        return launch(id, prepared, given, arrival.bytes(), arrival.seed(), arrival.identity());
-      } catch (IOException | RuntimeException | RuntimeRejection e) {
-        remove(id);
-        throw e;
-      }
+      throws RuntimeRejection, IOException {
+    Files.createFile(table.directory(id).hold());
+    Files.createFile(table.directory(id).arriving());
+    try {
+      return launch(id, prepared, given, arrival.bytes(), arrival.seed(), arrival.identity());
+    } catch (IOException | RuntimeException | RuntimeRejection e) {
+      remove(id);
+      throw e;
     }
+  }
 
   /// Makes a task of a received VM.
   RunningTask admit(String taskId) throws IOException, RuntimeRejection {

@@ -65,7 +65,8 @@ public final class VmRuntime implements TaskRuntime {
     checkpoints = new VmCheckpoints(table.started(), store, volumes, clock);
     images =
         new VmImages(
-            containers, id -> !Files.notExists(table.directory(id).path()) || checkpoints.isOpen(id));
+            containers,
+            id -> !Files.notExists(table.directory(id).path()) || checkpoints.isOpen(id));
     lifecycle = new VmLifecycle(table, images, store, volumes, checkpoints, clock);
   }
 

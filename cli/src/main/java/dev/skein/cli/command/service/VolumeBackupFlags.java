@@ -58,8 +58,7 @@ final class VolumeBackupFlags {
   /// Applies the options to a service's spec.
   static void apply(JsonObject spec, Arguments arguments) {
     var given =
-        Stream.concat(
-                VolumeOptions.BACKUP_ROWS.given(arguments).stream(), Stream.of(KEEP.name()))
+        Stream.concat(VolumeOptions.BACKUP_ROWS.given(arguments).stream(), Stream.of(KEEP.name()))
             .filter(arguments::has)
             .findFirst();
     if (arguments.is("backup-rm")) {

@@ -283,8 +283,7 @@ final class StackDeployCommands {
           throw new FailureException(TOO_OLD_TO_EXPIRE);
         }
         // An older daemon refuses the field, and names no orphans.
-        if (request.getInactiveCount() == 0
-            || !e.isUnknownField("Inactive")) {
+        if (request.getInactiveCount() == 0 || !e.isUnknownField("Inactive")) {
           throw e;
         }
         request.clearInactive();

@@ -54,7 +54,8 @@ public record ConvertedStack(
               + " services: split the project");
       return new ConvertedStack(StackContent.getDefaultInstance(), List.of(), List.of(), Map.of());
     }
-    return new ProjectConverter(new StackNamespace(project), root, cluster, defaultsLevel).convert();
+    return new ProjectConverter(new StackNamespace(project), root, cluster, defaultsLevel)
+        .convert();
   }
 
   public static boolean hasRelativeBinds(ComposeProject project) {

@@ -163,8 +163,7 @@ final class RearrangeProgress {
     } else if (job != null && job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE) {
       arrived(job.getPhaseSince());
     } else if (job != null
-        && (attempts.size() >= MigrationRules.ATTEMPTS_MAX
-            || VolumeJobs.isCancelled(job))) {
+        && (attempts.size() >= MigrationRules.ATTEMPTS_MAX || VolumeJobs.isCancelled(job))) {
       return "%s failed: %s".formatted(VolumeJobs.describe(state, job), job.getMessage());
     } else if (task != null
         && task.getNodeId().equals(move.getFromNodeId())

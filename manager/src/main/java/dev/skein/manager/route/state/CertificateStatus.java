@@ -206,7 +206,10 @@ public record CertificateStatus(
     }
     var next = Times.instant(order.getNextAttemptAt());
     var when = next.isAfter(now) ? "at " + next.truncatedTo(ChronoUnit.SECONDS) : "due now";
-    var advice = MessageCodes.of(order) == OrderCode.ORDER_CODE_DNS_RECORD_MISSING ? "after a repair, run \"skein route renew\"" : "";
+    var advice =
+        MessageCodes.of(order) == OrderCode.ORDER_CODE_DNS_RECORD_MISSING
+            ? "after a repair, run \"skein route renew\""
+            : "";
     return new Cause(
         true, "order failed, waits to retry", problem + "; the next try is " + when, advice);
   }

@@ -165,7 +165,9 @@ public final class ServiceAdmission {
     warnings.addAll(RouteSecretRules.check(state, service.getSpec(), spec, now));
     checkTasks(state, tasks(service.getSpec()), spec);
     var changed =
-        request.getRollback() ? rolledBack(state, service, spec, now) : updated(state, service, spec, now);
+        request.getRollback()
+            ? rolledBack(state, service, spec, now)
+            : updated(state, service, spec, now);
     changed = withAuth(changed, request.getRegistryAuth());
     if (!request.getRollback()) {
       checkRoom(service, changed);
@@ -406,7 +408,8 @@ public final class ServiceAdmission {
         .anyMatch(task -> !revisions.isUpToDate(task, state.node(task.getNodeId())));
   }
 
-  private static Service rolledBack(ClusterState state, Service service, ServiceSpec spec, Instant now) {
+  private static Service rolledBack(
+      ClusterState state, Service service, ServiceSpec spec, Instant now) {
     var rolledBack = replaced(service, spec, now);
     rolledBack.clearPreviousSpec().clearPreviousSpecVersion();
     if (JobRuns.isJob(service)) {

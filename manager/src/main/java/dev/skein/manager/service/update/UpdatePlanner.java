@@ -180,7 +180,10 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
           || !status.getMessage().equals(message)) {
         report(
             service,
-            status.toBuilder().setState(UpdateState.UPDATE_STATE_CANARY).setMessage(message).clearMessageCode());
+            status.toBuilder()
+                .setState(UpdateState.UPDATE_STATE_CANARY)
+                .setMessage(message)
+                .clearMessageCode());
       }
     }
 

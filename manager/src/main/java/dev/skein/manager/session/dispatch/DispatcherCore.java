@@ -204,7 +204,8 @@ public final class DispatcherCore {
         reports.takeStats(from.nodeId, message.getStats());
         volumes.received(from.nodeId, message);
       }
-      case MESH_WAITING -> reports.takeWaitingServices(message.getMeshWaiting().getServiceIdsList());
+      case MESH_WAITING ->
+          reports.takeWaitingServices(message.getMeshWaiting().getServiceIdsList());
       case DESCRIPTION -> {
         described(from.nodeId, message.getDescription());
         networks.subscribe(from.nodeId, message.getDescription());

@@ -284,7 +284,9 @@ record NodeReportSanitizer(ReportSanitizer intake) {
   /// Returns the update's sanitized status with the update's code, if this version knows that code.
   @Nullable TaskStatus status(TaskStatusUpdate update) {
     var status = status(update.getStatus());
-    return status == null || update.getErrCodeValue() == 0 || update.getErrCode() == TaskCode.UNRECOGNIZED
+    return status == null
+            || update.getErrCodeValue() == 0
+            || update.getErrCode() == TaskCode.UNRECOGNIZED
         ? status
         : status.toBuilder().setErrCode(update.getErrCode()).build();
   }

@@ -97,7 +97,8 @@ final class ReportHandler {
       }
       var status = new NodeReportSanitizer(intake).status(update);
       if (status != null) {
-        queueStatus(task, NodeReportSanitizer.atLevel(FeatureLevels.level(state.cluster()), status), now);
+        queueStatus(
+            task, NodeReportSanitizer.atLevel(FeatureLevels.level(state.cluster()), status), now);
       }
     }
     warnOfRemarks(from.nodeId, intake);

@@ -43,7 +43,9 @@ public record GuestSilence(
     var silence = of(state, task);
     return silence == null
         ? task
-        : task.toBuilder().setStatus(task.getStatus().toBuilder().setErr(silence.cause()).clearErrCode()).build();
+        : task.toBuilder()
+            .setStatus(task.getStatus().toBuilder().setErr(silence.cause()).clearErrCode())
+            .build();
   }
 
   private static List<GuestSilence> find(ClusterState state, Service service, State wanted) {

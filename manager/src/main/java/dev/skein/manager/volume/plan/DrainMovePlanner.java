@@ -288,8 +288,7 @@ public final class DrainMovePlanner implements Planner {
   }
 
   static boolean isGivenUp(List<VolumeJob> failures) {
-    return failures.size() >= ATTEMPTS_MAX
-        || failures.stream().anyMatch(VolumeJobs::isCancelled);
+    return failures.size() >= ATTEMPTS_MAX || failures.stream().anyMatch(VolumeJobs::isCancelled);
   }
 
   /// Returns why a node's drain does not move one of its groups, or null if it does, now or later.

@@ -190,7 +190,8 @@ public final class VolumeJobRules {
   }
 
   /// Returns the job as cancelled.
-  public static VolumeJob cancelled(ClusterState state, VolumeJob job, Instant now) throws Rejection {
+  public static VolumeJob cancelled(ClusterState state, VolumeJob job, Instant now)
+      throws Rejection {
     if (StandbySettings.isStandby(job) && !VolumeJobs.isFinished(job)) {
       throw Rejection.precondition(
           "job %s is a standby, which lasts as long as its setting: end it with \"skein service"

@@ -188,7 +188,10 @@ public final class VolumeJobs {
 
   /// Returns the job as failed, to be undone. It must be [before the switch][#isBeforeSwitch].
   public static VolumeJob failed(VolumeJob job, String reason, Instant now) {
-    return entering(job, VolumeJobPhase.VOLUME_JOB_PHASE_FAILED, now).setMessage(reason).clearMessageCode().build();
+    return entering(job, VolumeJobPhase.VOLUME_JOB_PHASE_FAILED, now)
+        .setMessage(reason)
+        .clearMessageCode()
+        .build();
   }
 
   /// Whether the job has failed because a user has cancelled it.

@@ -39,8 +39,15 @@ final class OrderCodesTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"UNAVAILABLE, down, ORDER_CODE_CA_UNAVAILABLE", "RATE_LIMITED, too many, ORDER_CODE_RATE_LIMITED", "DNS, no answer, ORDER_CODE_DNS_RECORD_MISSING", "INVALID, No TXT record found, ORDER_CODE_DNS_RECORD_MISSING", "INVALID, no answer, ORDER_CODE_UNSPECIFIED"})
-  void aFailuresCodeAgreesWithItsWordsAndEndsWithThem(Kind kind, String detail, OrderCode code) throws Exception {
+  @CsvSource({
+    "UNAVAILABLE, down, ORDER_CODE_CA_UNAVAILABLE",
+    "RATE_LIMITED, too many, ORDER_CODE_RATE_LIMITED",
+    "DNS, no answer, ORDER_CODE_DNS_RECORD_MISSING",
+    "INVALID, No TXT record found, ORDER_CODE_DNS_RECORD_MISSING",
+    "INVALID, no answer, ORDER_CODE_UNSPECIFIED"
+  })
+  void aFailuresCodeAgreesWithItsWordsAndEndsWithThem(Kind kind, String detail, OrderCode code)
+      throws Exception {
     failWith(kind, detail);
     assertThat(order().getProblemCode()).isEqualTo(code);
     assertThat(MessageCodes.of(order().toBuilder().clearProblemCode().build())).isEqualTo(code);
@@ -61,7 +68,10 @@ final class OrderCodesTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"ORDER_CODE_CA_UNAVAILABLE, other words", "ORDER_CODE_UNSPECIFIED, the CA is unreachable or out of order (down)"})
+  @CsvSource({
+    "ORDER_CODE_CA_UNAVAILABLE, other words",
+    "ORDER_CODE_UNSPECIFIED, the CA is unreachable or out of order (down)"
+  })
   void theFailuresOfAnOutageAreForgotten(OrderCode code, String problem) throws Exception {
     failWith(Kind.UNAVAILABLE, "down");
     replaceProblem(code, problem);
@@ -73,7 +83,10 @@ final class OrderCodesTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"ORDER_CODE_RATE_LIMITED, other words", "ORDER_CODE_UNSPECIFIED, a rate limit of the CA is reached (too many)"})
+  @CsvSource({
+    "ORDER_CODE_RATE_LIMITED, other words",
+    "ORDER_CODE_UNSPECIFIED, a rate limit of the CA is reached (too many)"
+  })
   void aRequestEndsNoRateLimit(OrderCode code, String problem) throws Exception {
     failWith(Kind.RATE_LIMITED, "too many");
     replaceProblem(code, problem);
@@ -81,7 +94,10 @@ final class OrderCodesTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"ORDER_CODE_DNS_RECORD_MISSING, other words", "ORDER_CODE_UNSPECIFIED, the record of the DNS-01 challenge is not in place"})
+  @CsvSource({
+    "ORDER_CODE_DNS_RECORD_MISSING, other words",
+    "ORDER_CODE_UNSPECIFIED, the record of the DNS-01 challenge is not in place"
+  })
   void aMissingRecordComesWithAdvice(OrderCode code, String problem) throws Exception {
     var node = World.aNode("n1").toBuilder();
     node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
@@ -89,6 +105,7 @@ final class OrderCodesTest {
     failWith(Kind.DNS, "no answer");
     replaceProblem(code, problem);
     var route = Route.newBuilder().setHost(HOST).setTls(RouteTls.ROUTE_TLS_ACME).build();
-    assertThat(CertificateStatus.of(world.state(), route, world.now).problem()).contains("skein route renew");
+    assertThat(CertificateStatus.of(world.state(), route, world.now).problem())
+        .contains("skein route renew");
   }
 }

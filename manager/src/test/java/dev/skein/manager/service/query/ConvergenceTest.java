@@ -210,13 +210,17 @@ class ConvergenceTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"UPDATE_CODE_MANUAL_ROLLBACK, other words", "UPDATE_CODE_UNSPECIFIED, rollback completed: manually requested rollback"})
+  @CsvSource({
+    "UPDATE_CODE_MANUAL_ROLLBACK, other words",
+    "UPDATE_CODE_UNSPECIFIED, rollback completed: manually requested rollback"
+  })
   void aUsersRollbackFailsOnlyForThoseWhoWatchAnotherChange(UpdateCode code, String message) {
     var service = world.create(watched(1)).passWorking(ofSeconds(10)).service("web").toBuilder();
     service
         .getUpdateStatusBuilder()
         .setState(UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED)
-        .setMessageCode(code).setMessage(message);
+        .setMessageCode(code)
+        .setMessage(message);
     world.change(ChangeSets.update(service.build()));
     assertIs(CONVERGENCE_STATE_CONVERGED);
     request.setObserved(Times.proto(ofSeconds(10)));

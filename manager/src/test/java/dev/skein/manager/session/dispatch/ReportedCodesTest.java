@@ -26,7 +26,9 @@ final class ReportedCodesTest {
 
   /// Founds a cluster with a running task, and returns the session of its node.
   private long found(int level) {
-    world.change(ChangeSets.create(Cluster.newBuilder().setId("c").setFeatureLevel(level).build()).toBuilder());
+    world.change(
+        ChangeSets.create(Cluster.newBuilder().setId("c").setFeatureLevel(level).build())
+            .toBuilder());
     world.node("n1", NodeState.NODE_STATE_READY);
     world.service("web");
     world.task("t1", "web", "n1", TaskState.TASK_STATE_RUNNING);
@@ -52,7 +54,8 @@ final class ReportedCodesTest {
   @CsvSource({"7, NODE_CODE_UNSPECIFIED", "8, NODE_CODE_RESTARTING"})
   void aRestartHasItsCodeUntilTheNodeReturns(int level, NodeCode code) {
     var session = found(level);
-    world.receive(session, AgentMessage.newBuilder().setRestarting(Restarting.getDefaultInstance()));
+    world.receive(
+        session, AgentMessage.newBuilder().setRestarting(Restarting.getDefaultInstance()));
     world.closed(session, true);
     assertThat(node().getMessage()).startsWith("the daemon restarts");
     assertThat(node().getMessageCode()).isEqualTo(code);
@@ -65,7 +68,8 @@ final class ReportedCodesTest {
   @CsvSource({"7, NODE_CODE_UNSPECIFIED", "8, NODE_CODE_SHUT_DOWN"})
   void aShutdownKeepsItsCodeUnderANewLeader(int level, NodeCode code) {
     var session = found(level);
-    world.receive(session, AgentMessage.newBuilder().setLeaving(Leaving.newBuilder().setShutdown(true)));
+    world.receive(
+        session, AgentMessage.newBuilder().setLeaving(Leaving.newBuilder().setShutdown(true)));
     world.closed(session, true);
     world.newLeader();
     assertThat(node().getMessage()).isEqualTo("the machine was shut down");

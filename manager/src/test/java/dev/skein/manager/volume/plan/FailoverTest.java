@@ -156,7 +156,10 @@ class FailoverTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"NODE_CODE_SHUT_DOWN, other words", "NODE_CODE_UNSPECIFIED, the machine was shut down"})
+  @CsvSource({
+    "NODE_CODE_SHUT_DOWN, other words",
+    "NODE_CODE_UNSPECIFIED, the machine was shut down"
+  })
   void aMachineThatWasShutDownGetsTimeToReturn(NodeCode code, String message) {
     world.nodeState("z", NODE_STATE_DOWN);
     world.node(

@@ -300,7 +300,8 @@ class MigrationTest {
 
   @ParameterizedTest
   @CsvSource({"VOLUME_JOB_CODE_CANCELLED, other words", "VOLUME_JOB_CODE_UNSPECIFIED, cancelled"})
-  void aMachineWaitsUntilTheDeadlineForATargetOrAfterACancellation(VolumeJobCode code, String message) {
+  void aMachineWaitsUntilTheDeadlineForATargetOrAfterACancellation(
+      VolumeJobCode code, String message) {
     var task = startBeside(machine("erp"));
     world.nodeState("a", NodeState.NODE_STATE_UNKNOWN);
     drain(Duration.ofMinutes(5), false);

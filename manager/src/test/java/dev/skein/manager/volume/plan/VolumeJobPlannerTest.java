@@ -282,7 +282,10 @@ class VolumeJobPlannerTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"VOLUME_JOB_CODE_AWAITS_REPLICAS, other words", "VOLUME_JOB_CODE_UNSPECIFIED, waiting for the missing replicas of service db"})
+  @CsvSource({
+    "VOLUME_JOB_CODE_AWAITS_REPLICAS, other words",
+    "VOLUME_JOB_CODE_UNSPECIFIED, waiting for the missing replicas of service db"
+  })
   void aMoveThatGoesOnNoLongerSaysThatItWaits(VolumeJobCode code, String message) throws Rejection {
     move();
     var waiting = job().toBuilder().setMessageCode(code).setMessage(message);
@@ -294,7 +297,8 @@ class VolumeJobPlannerTest {
 
   @ParameterizedTest
   @CsvSource({"7, VOLUME_JOB_CODE_UNSPECIFIED", "8, VOLUME_JOB_CODE_CANCELLED"})
-  void aCancellationHasItsCodeOnceAllManagersKnowCodes(int level, VolumeJobCode code) throws Rejection {
+  void aCancellationHasItsCodeOnceAllManagersKnowCodes(int level, VolumeJobCode code)
+      throws Rejection {
     world.featureLevel(level);
     move();
     var cancelled = VolumeJobRules.cancelled(world.state(), job(), world.now());
@@ -330,7 +334,8 @@ class VolumeJobPlannerTest {
       assertThat(world.running("db")).isEmpty();
       if (name.equals("cancelled")) {
         world.change(
-            ChangeSets.update(Kinds.VOLUME_JOB, VolumeJobRules.cancelled(world.state(), job(), world.now())));
+            ChangeSets.update(
+                Kinds.VOLUME_JOB, VolumeJobRules.cancelled(world.state(), job(), world.now())));
       } else {
         reach(VOLUME_JOB_PHASE_DONE);
       }

@@ -260,7 +260,8 @@ public final class TaskStateMachine {
       // The task is being stopped, so its health no longer counts.
       return task.withHealth(next);
     }
-    var runs = result.healthy() ? moveIfLater(task, TaskState.TASK_STATE_RUNNING, "started", now) : task;
+    var runs =
+        result.healthy() ? moveIfLater(task, TaskState.TASK_STATE_RUNNING, "started", now) : task;
     var status = runs.status().toBuilder().setHealth(next.status(check));
     if (result.unchecked()) {
       status.setErr(output).setErrCode(TaskCode.TASK_CODE_UNCHECKED);
@@ -286,11 +287,13 @@ public final class TaskStateMachine {
   private static WorkerTask ended(WorkerTask task, TaskEvent.Exited exit, Instant now) {
     var over = moveToTerminalState(task, exit, now);
     return exit.oomKilled()
-        ? over.withStatus(over.status().toBuilder().setErrCode(TaskCode.TASK_CODE_MEMORY_KILL).build())
+        ? over.withStatus(
+            over.status().toBuilder().setErrCode(TaskCode.TASK_CODE_MEMORY_KILL).build())
         : over;
   }
 
-  private static WorkerTask moveToTerminalState(WorkerTask task, TaskEvent.Exited exit, Instant now) {
+  private static WorkerTask moveToTerminalState(
+      WorkerTask task, TaskEvent.Exited exit, Instant now) {
     var status = task.status().toBuilder().clearGuest();
     status.getContainerStatusBuilder().setExitCode(exit.code());
     var withCode = task.withStatus(status.build());

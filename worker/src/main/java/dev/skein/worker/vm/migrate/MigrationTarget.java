@@ -92,8 +92,7 @@ final class MigrationTarget implements AutoCloseable {
         parts.network().attach(task.network().forGuest(VmIdentities.complete(guest, identity)));
     ports = attached.ports();
     var arrival =
-        new IncomingVm(
-            staging, offer.getDisksMap(), offer.getSeed().toByteArray(), identity);
+        new IncomingVm(staging, offer.getDisksMap(), offer.getSeed().toByteArray(), identity);
     var vm = fetched.receive(task.spec(), task.provisions(attached), arrival);
     var qmp = vm.qmp();
     streams.add(qmp.listen(events)::run);

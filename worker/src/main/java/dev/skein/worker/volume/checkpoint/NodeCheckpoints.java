@@ -94,8 +94,7 @@ public record NodeCheckpoints(
     return checkpoint.getBytes();
   }
 
-  private Duration freeze(VolumeJob job, Frozen work)
-      throws IOException, InterruptedException {
+  private Duration freeze(VolumeJob job, Frozen work) throws IOException, InterruptedException {
     var limit = BackupSettings.pauseLimit(job.getBackup());
     try {
       return freezers.apply(job).whileFrozen(limit, work);

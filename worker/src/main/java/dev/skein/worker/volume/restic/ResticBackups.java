@@ -257,12 +257,7 @@ public final class ResticBackups implements BackupEngine {
   }
 
   private static void restore(
-      Restic restic,
-      String id,
-      long size,
-      Path target,
-      List<String> flags,
-      ProgressWatch room)
+      Restic restic, String id, long size, Path target, List<String> flags, ProgressWatch room)
       throws IOException, InterruptedException {
     var arguments = new ArrayList<>(List.of("restore", "--verify", "--target=" + target));
     arguments.addAll(flags);

@@ -178,8 +178,7 @@ final class RoundServer {
     return true;
   }
 
-  private Duration freeze(VolumeJob job, Frozen work)
-      throws IOException, InterruptedException {
+  private Duration freeze(VolumeJob job, Frozen work) throws IOException, InterruptedException {
     // A restore that has begun during the live pass may have placed only a part of its files.
     staging.check(job);
     var limit = freezeLimit(job);

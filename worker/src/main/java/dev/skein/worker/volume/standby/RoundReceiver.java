@@ -85,7 +85,9 @@ final class RoundReceiver {
     var record = in.next();
     if (record.hasFailure()) {
       var text = record.getFailure();
-      throw giveUp(MessageCodes.of(record), UserText.oneLine(text.substring(0, Math.min(text.length(), FAILURE_CHARS_MAX))));
+      throw giveUp(
+          MessageCodes.of(record),
+          UserText.oneLine(text.substring(0, Math.min(text.length(), FAILURE_CHARS_MAX))));
     }
     return record;
   }
@@ -199,7 +201,10 @@ final class RoundReceiver {
         file.setLength(size);
         file.setLength(0);
       } catch (IOException e) {
-        throw new RoundFailure(RoundCode.ROUND_CODE_STANDBY_FULL, "the standby's disk has no room for a file of " + size + " bytes", e);
+        throw new RoundFailure(
+            RoundCode.ROUND_CODE_STANDBY_FULL,
+            "the standby's disk has no room for a file of " + size + " bytes",
+            e);
       }
     }
   }
@@ -295,10 +300,12 @@ final class RoundReceiver {
 
   private void requireRoom(long bytes) throws IOException {
     if (!DiskSpace.keepsReserve(disk, bytes)) {
-      throw giveUp(RoundCode.ROUND_CODE_STANDBY_FULL, "the standby's disk has no room for the round");
+      throw giveUp(
+          RoundCode.ROUND_CODE_STANDBY_FULL, "the standby's disk has no room for the round");
     }
     if (!DiskSpace.of(files.directory()).keepsInodes(newDirectories)) {
-      throw giveUp(RoundCode.ROUND_CODE_STANDBY_FULL, "the standby's disk has too few inodes for the round");
+      throw giveUp(
+          RoundCode.ROUND_CODE_STANDBY_FULL, "the standby's disk has too few inodes for the round");
     }
   }
 }

@@ -116,7 +116,10 @@ public final class RoundSender {
         FileTree.deleteOwn(spool);
       }
       try {
-        out.send(RoundRecord.newBuilder().setFailure(String.valueOf(e.getMessage())).setFailureCode(RoundFailure.codeOf(e)));
+        out.send(
+            RoundRecord.newBuilder()
+                .setFailure(String.valueOf(e.getMessage()))
+                .setFailureCode(RoundFailure.codeOf(e)));
         // Closing first could reset the connection before the target has read the sentence.
         input.transferTo(OutputStream.nullOutputStream());
       } catch (IOException broken) {

@@ -347,7 +347,11 @@ public final class TaskStateMachineTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"0, true, TASK_CODE_MEMORY_KILL", "137, true, TASK_CODE_MEMORY_KILL", "137, false, TASK_CODE_UNSPECIFIED"})
+  @CsvSource({
+    "0, true, TASK_CODE_MEMORY_KILL",
+    "137, true, TASK_CODE_MEMORY_KILL",
+    "137, false, TASK_CODE_UNSPECIFIED"
+  })
   void anExitsCodeAgreesWithItsError(int exit, boolean oomKilled, TaskCode code) {
     var running = published();
     var unchecked = running.status().toBuilder().setErrCode(TaskCode.TASK_CODE_UNCHECKED).build();

@@ -18,7 +18,8 @@ final class RoundCopierTest {
   @Test
   void aFailuresCodeDecidesHowTheJobGoesOn() {
     assertThat(failure(RoundCode.ROUND_CODE_ABANDONED)).isInstanceOf(AbandonedRoundException.class);
-    assertThat(failure(RoundCode.ROUND_CODE_OWNER_FULL)).isInstanceOf(AbandonedRoundException.class);
+    assertThat(failure(RoundCode.ROUND_CODE_OWNER_FULL))
+        .isInstanceOf(AbandonedRoundException.class);
     assertThat(failure(RoundCode.ROUND_CODE_STANDBY_FULL)).isInstanceOf(PermanentFailure.class);
     assertThat(failure(RoundCode.ROUND_CODE_UNSPECIFIED)).isExactlyInstanceOf(IOException.class);
   }

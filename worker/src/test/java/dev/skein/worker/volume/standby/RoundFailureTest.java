@@ -25,9 +25,10 @@ final class RoundFailureTest {
   void theOwnersCodeReachesTheStandby(RoundCode code) throws IOException {
     var lab = new RoundLab(directory, directory);
     lab.settling = Duration.ofHours(1);
-    lab.beforeFreeze = () -> {
-      throw new IOException("other words", new RoundFailure(code, "a cause"));
-    };
+    lab.beforeFreeze =
+        () -> {
+          throw new IOException("other words", new RoundFailure(code, "a cause"));
+        };
 
     var failure = catchThrowable(lab::fetch);
 
@@ -36,13 +37,21 @@ final class RoundFailureTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"0, 'the round was abandoned, because it would freeze the tasks', ROUND_CODE_ABANDONED", "0, the owner's disk has no room for the changes of a round, ROUND_CODE_OWNER_FULL", "99, the round was abandoned, ROUND_CODE_ABANDONED", "0, other words, ROUND_CODE_UNSPECIFIED"})
-  void theSentenceCountsWithoutAKnownCode(int sent, String sentence, RoundCode code) throws IOException {
+  @CsvSource({
+    "0, 'the round was abandoned, because it would freeze the tasks', ROUND_CODE_ABANDONED",
+    "0, the owner's disk has no room for the changes of a round, ROUND_CODE_OWNER_FULL",
+    "99, the round was abandoned, ROUND_CODE_ABANDONED",
+    "0, other words, ROUND_CODE_UNSPECIFIED"
+  })
+  void theSentenceCountsWithoutAKnownCode(int sent, String sentence, RoundCode code)
+      throws IOException {
     var lab = new RoundLab(directory, directory);
-    RoundLab.Source owner = (in, out) -> {
-      var _ = new RecordReader(in).next();
-      new RecordWriter(out).send(RoundRecord.newBuilder().setFailure(sentence).setFailureCodeValue(sent));
-    };
+    RoundLab.Source owner =
+        (in, out) -> {
+          var _ = new RecordReader(in).next();
+          new RecordWriter(out)
+              .send(RoundRecord.newBuilder().setFailure(sentence).setFailureCodeValue(sent));
+        };
 
     var failure = catchThrowable(() -> lab.fetch(owner));
 
@@ -58,9 +67,10 @@ final class RoundFailureTest {
     var seconds = new AtomicLong();
     InstantSource clock = () -> Instant.ofEpochSecond(seconds.addAndGet(-3_600));
     var round = new LocalRound(lab.volumes, RoundLab.NAMES, lab.directory, clock);
-    RoundSender.Pause full = _ -> {
-      throw new RoundFailure(code, "other words");
-    };
+    RoundSender.Pause full =
+        _ -> {
+          throw new RoundFailure(code, "other words");
+        };
 
     assertThatThrownBy(() -> round.copy(full, _ -> {})).hasMessage(LocalRound.NO_ROOM);
   }

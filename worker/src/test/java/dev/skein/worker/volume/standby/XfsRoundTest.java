@@ -225,13 +225,21 @@ class XfsRoundTest {
     var small = new RoundLab(directory, disk);
     RoundTest.fill(small.file("table"), 8 * MIB);
     fillDisk(4 * MIB);
-    assertThatIOException().isThrownBy(small::fetch).withMessageContaining("standby's disk has no").extracting(RoundFailure::codeOf).isEqualTo(RoundCode.ROUND_CODE_STANDBY_FULL);
+    assertThatIOException()
+        .isThrownBy(small::fetch)
+        .withMessageContaining("standby's disk has no")
+        .extracting(RoundFailure::codeOf)
+        .isEqualTo(RoundCode.ROUND_CODE_STANDBY_FULL);
     assertThat(FileTree.list(small.directory.resolve("incoming"))).isEmpty();
 
     var owner = new RoundLab(disk, directory.resolve("other"));
     owner.settling = Duration.ofHours(1);
     fillDisk(-4 * MIB);
-    assertThatIOException().isThrownBy(owner::fetch).withMessageContaining("owner's disk has no").extracting(RoundFailure::codeOf).isEqualTo(RoundCode.ROUND_CODE_OWNER_FULL);
+    assertThatIOException()
+        .isThrownBy(owner::fetch)
+        .withMessageContaining("owner's disk has no")
+        .extracting(RoundFailure::codeOf)
+        .isEqualTo(RoundCode.ROUND_CODE_OWNER_FULL);
     assertThat(owner.freezes).isZero();
   }
 }

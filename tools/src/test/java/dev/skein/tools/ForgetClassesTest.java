@@ -67,4 +67,15 @@ class ForgetClassesTest {
     Files.writeString(top.resolve("m/pom.xml"), "changed");
     assertThat(remaining()).isEmpty();
   }
+
+  @Test
+  void aDeletedResourceLosesItsCopy() throws Exception {
+    var resources = Files.createDirectories(top.resolve("m/src/main/resources/dev/skein"));
+    var resource = Files.createFile(resources.resolve("a text"));
+    assertThat(remaining()).hasSize(7);
+    Files.copy(resource, top.resolve("m/target/classes/dev/skein/a text"));
+    assertThat(remaining()).hasSize(8);
+    Files.delete(resource);
+    assertThat(remaining()).hasSize(7).doesNotContain("a text");
+  }
 }

@@ -41,25 +41,6 @@ final class CoreStoryTest {
   private static final int WRITES = 20;
   private static final String SECRET = "open-sesame";
 
-  private static final String FILE =
-      """
-      services:
-        web:
-          command: [sh, -c, 'echo %s $$(cat "$$SKEIN_SECRETS_DIR/token"); exec skein whoami']
-          secrets: [token]
-          ports: ["%d:80"]
-          healthcheck: {interval: 1s, timeout: 1m, start_period: 5m, start_interval: 200ms}
-          stop_grace_period: 1m
-          deploy:
-            replicas: %d
-            placement: {constraints: [node.hostname != m3]}
-            restart_policy: {delay: 0s}
-            update_config: {order: start-first, monitor: 1s}
-          x-skein: {runtime: process, health_http: /health, routes: ["shop.localhost:80"]}
-      secrets:
-        token: {file: ./token}
-      """;
-
   @TempDir private static Path directory;
 
   /// This manager takes the commands and serves the route. It has no replica, and stays up.
@@ -149,7 +130,26 @@ final class CoreStoryTest {
 
   private void deploy(String version, int replicas) throws IOException {
     var file = directory.resolve("compose.yaml");
-    Files.writeString(file, FILE.formatted(version, PUBLISHED, replicas));
+    var text =
+        """
+        services:
+          web:
+            command: [sh, -c, 'echo %s $$(cat "$$SKEIN_SECRETS_DIR/token"); exec skein whoami']
+            secrets: [token]
+            ports: ["%d:80"]
+            healthcheck: {interval: 1s, timeout: 1m, start_period: 5m, start_interval: 200ms}
+            stop_grace_period: 1m
+            deploy:
+              replicas: %d
+              placement: {constraints: [node.hostname != m3]}
+              restart_policy: {delay: 0s}
+              update_config: {order: start-first, monitor: 1s}
+            x-skein: {runtime: process, health_http: /health, routes: ["shop.localhost:80"]}
+        secrets:
+          token: {file: ./token}
+        """
+            .formatted(version, PUBLISHED, replicas);
+    Files.writeString(file, text);
     skein("stack deploy -c ? shop", file.toString());
   }
 

@@ -122,18 +122,17 @@ public final class Verify {
     }
     var schedule = new Schedule(due, all, verdicts::estimate);
     var summary = new Summary();
-    try (var threads = Executors.newCachedThreadPool()) {
-      Runnable endParts =
-          () -> {
-            threads.shutdownNow();
-            threads.close();
-          };
-      Runtime.getRuntime().addShutdownHook(new Thread(endParts));
-      try {
-        follow(schedule, new ExecutorCompletionService<>(threads), started.plus(time), summary);
-      } finally {
-        endParts.run();
-      }
+    var threads = Executors.newCachedThreadPool();
+    Runnable endParts =
+        () -> {
+          threads.shutdownNow();
+          threads.close();
+        };
+    Runtime.getRuntime().addShutdownHook(new Thread(endParts));
+    try {
+      follow(schedule, new ExecutorCompletionService<>(threads), started.plus(time), summary);
+    } finally {
+      endParts.run();
     }
     for (var part : chosen) {
       if (standing(part) == Standing.FLAKY) {

@@ -43,7 +43,7 @@ class TestRunTest {
   static class BrokenSetUp {
     @BeforeAll
     static void start() {
-      throw new AssertionError("no cluster");
+      assertThat("no cluster").isEmpty();
     }
 
     @Test

@@ -70,7 +70,16 @@ final class Ledger {
 
   /// Moves the volume to the other node, and fails unless that node gets every row.
   void move() throws Exception {
-    var told = skein("volume move ledger --to ?", other.name());
+    // After a change of the leader, a node counts as ready before it has opened its new session.
+    var told =
+        Await.value(
+                "both nodes have a session with the leader",
+                Await.SOON,
+                () ->
+                    Optional.of(manager.cli().run("volume", "move", "ledger", "--to", other.name()))
+                        .filter(answer -> !answer.toString().contains("has no session")))
+            .ok()
+            .out();
     var oldCopy = OLD_COPY.matcher(told);
     assertThat(oldCopy.find()).as(told).isTrue();
     var rows = Path.of(oldCopy.group(1), "_data", "rows");

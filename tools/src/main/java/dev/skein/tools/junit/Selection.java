@@ -19,11 +19,13 @@ public final class Selection {
   /// A test with one of these tags needs root, over five seconds, or more than a JDK.
   public static final Set<String> SLOW_TAGS = Set.of("root", "slow", "programs");
 
-  private record Name(Pattern outer, Pattern nested, Pattern method, boolean isWholeClass) {
+  private record Name(
+      String text, Pattern outer, Pattern nested, Pattern method, boolean isWholeClass) {
     static Name parse(String text) {
       var parts = text.split("#", 2);
       var classes = parts[0].replace("/**/", "/*").replace('/', '.').split("\\$", 2);
       return new Name(
+          text,
           Pattern.compile("(.*\\.)?" + regex(classes[0])),
           Pattern.compile(classes.length == 1 ? ".*" : regex(classes[1]) + "(\\$.*)?"),
           Pattern.compile(parts.length == 1 ? ".*" : regex(parts[1])),
@@ -89,6 +91,14 @@ public final class Selection {
           .sorted()
           .toList();
     }
+  }
+
+  /// Returns the including patterns that name any of these top-level classes.
+  List<String> patternsFor(List<String> classes) {
+    return included.stream()
+        .filter(name -> classes.stream().anyMatch(name.outer().asMatchPredicate()))
+        .map(Name::text)
+        .toList();
   }
 
   private boolean mayChoose(String outer) {

@@ -24,7 +24,7 @@ import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
 
 /// Runs a [Selection] of the tests of the module in the working directory. Exits with 1 if a test
-/// has failed, or if none was chosen.
+/// has failed, or if a pattern names no test.
 ///
 /// `--release` includes the tests with `@ReleaseOnly`, and fails a skipped test unless
 /// `config/release-skips.txt` lists its reason.
@@ -47,7 +47,10 @@ public final class TestRun {
       maySkip = listedIn(Path.of("../config/release-skips.txt"));
     }
     var part = System.getenv("SKEIN_PART");
+    // Tested code that calls System.exit(0) must not pass the part.
+    var unfinished = part == null ? null : Files.writeString(Path.of(part, "unfinished"), "");
     var kinds = new ArrayList<Kind>();
+    List<String> unmatched;
     try (var file = new FileOutputStream(part == null ? "/dev/null" : part + "/results", true);
         var results = new PrintStream(file, true, UTF_8)) {
       var reporter =
@@ -58,17 +61,22 @@ public final class TestRun {
                 kinds.add(result.kind());
                 results.println(result.line());
               });
-      run(selection.classes(Path.of("").toAbsolutePath()), selection, reporter);
+      unmatched = run(selection.classes(Path.of("").toAbsolutePath()), selection, reporter);
+    }
+    if (unfinished != null) {
+      Files.delete(unfinished);
+    }
+    if (kinds.isEmpty() || !unmatched.isEmpty()) {
+      IO.println("no test matches " + String.join(" ", kinds.isEmpty() ? arguments : unmatched));
+      System.exit(1);
     }
     IO.println(
-        kinds.isEmpty()
-            ? "no test matches " + String.join(" ", arguments)
-            : "%d passed, %d failed, %d skipped"
-                .formatted(
-                    Collections.frequency(kinds, Kind.PASSED),
-                    Collections.frequency(kinds, Kind.FAILED),
-                    Collections.frequency(kinds, Kind.SKIPPED)));
-    System.exit(kinds.isEmpty() || kinds.contains(Kind.FAILED) ? 1 : 0);
+        "%d passed, %d failed, %d skipped"
+            .formatted(
+                Collections.frequency(kinds, Kind.PASSED),
+                Collections.frequency(kinds, Kind.FAILED),
+                Collections.frequency(kinds, Kind.SKIPPED)));
+    System.exit(kinds.contains(Kind.FAILED) ? 1 : 0);
   }
 
   static Predicate<String> listedIn(Path file) throws IOException {
@@ -77,14 +85,21 @@ public final class TestRun {
     return reason -> beginnings.stream().anyMatch(reason::startsWith);
   }
 
-  static void run(List<String> classes, Selection selection, Reporter reporter) {
-    PostDiscoveryFilter filter = test -> FilterResult.includedIf(isChosen(test, selection));
+  /// Returns the patterns that name one of the classes, but none of its tests.
+  static List<String> run(List<String> classes, Selection selection, Reporter reporter) {
+    var unmatched = new ArrayList<>(selection.patternsFor(classes));
+    PostDiscoveryFilter filter =
+        test -> {
+          unmatched.removeIf(pattern -> isChosen(test, new Selection(List.of(pattern))));
+          return FilterResult.includedIf(isChosen(test, selection));
+        };
     var request =
         LauncherDiscoveryRequestBuilder.request()
             .selectors(classes.stream().map(DiscoverySelectors::selectClass).toList())
             .filters(filter)
             .build();
     LauncherFactory.create().execute(request, reporter);
+    return unmatched;
   }
 
   private static boolean isChosen(TestDescriptor test, Selection selection) {

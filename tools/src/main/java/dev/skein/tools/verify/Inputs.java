@@ -8,12 +8,14 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.regex.MatchResult;
@@ -106,6 +108,23 @@ final class Inputs {
       }
     }
     return files;
+  }
+
+  /// Leaves a file out of all keys. This must precede the first key.
+  void ignore(Path file) {
+    hashes.remove(top.relativize(file.toAbsolutePath()).toString());
+  }
+
+  /// Returns one of the part's files that was written or deleted between two moments.
+  Optional<String> changed(Part part, Instant from, Instant to) throws IOException {
+    for (var name : files(part)) {
+      var file = top.resolve(name);
+      var written = Files.exists(file) ? Files.getLastModifiedTime(file).toInstant() : to;
+      if (written.isAfter(from) && !written.isAfter(to)) {
+        return Optional.of(name);
+      }
+    }
+    return Optional.empty();
   }
 
   /// Returns the files that a glob matches.

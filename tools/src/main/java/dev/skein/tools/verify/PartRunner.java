@@ -68,6 +68,8 @@ final class PartRunner {
         problem = "it has not ended within " + limit.toMinutes() + " minutes";
       } else if (process.exitValue() != 0) {
         problem = "exit code " + process.exitValue();
+      } else if (Files.exists(directory.resolve("unfinished"))) {
+        problem = "its JVM has ended before its tests";
       }
     } finally {
       if (process.isAlive()) {

@@ -63,9 +63,10 @@ record Request(String run, String subject) {
       for (var module : entries.sorted().toList()) {
         var name = top.relativize(module).toString();
         if (!name.equals("chaos-tests") && !new Selection(patterns).classes(module).isEmpty()) {
-          var command = "tools/junit %s -Dskein.release=true '%s'";
-          parts.add(
-              unlisted("only-" + name, command.formatted(name, String.join("' '", patterns))));
+          var command =
+              "tools/junit %s -Dskein.release=true '%s'"
+                  .formatted(name, String.join("' '", patterns));
+          parts.add(unlisted("only-" + name, command));
         }
       }
     }

@@ -49,9 +49,7 @@ final class Verdicts {
   /// A damaged line is reported and ignored, which at worst repeats a part.
   Verdicts(Path file, Consumer<String> warnings) throws IOException {
     this.file = file;
-    // A file that can't be written must be noticed before a part has run.
-    Files.writeString(file, "", CREATE, APPEND);
-    var text = new String(Files.readAllBytes(file), UTF_8);
+    var text = Files.exists(file) ? new String(Files.readAllBytes(file), UTF_8) : "";
     endsWithinLine = !text.isEmpty() && !text.endsWith("\n");
     var lines = text.lines().map(String::strip).toList();
     for (var i = 0; i < lines.size(); i++) {

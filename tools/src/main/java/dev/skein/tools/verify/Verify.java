@@ -33,6 +33,7 @@ public final class Verify {
   private final List<Part> all;
   private final List<Part> chosen;
   private final Verdicts verdicts;
+  private final Inputs inputs;
   private final Map<Part, String> keys = new HashMap<>();
 
   /// @param programs the versions of the external programs
@@ -44,18 +45,19 @@ public final class Verify {
     all = PartList.parse(Files.readAllLines(top.resolve("config/parts.txt")));
     chosen = request.parts(all, top);
     verdicts = new Verdicts(verdictFile, out);
-    if (all.containsAll(chosen)) {
-      // Without root, some tests skip themselves.
-      var isRoot = "root".equals(System.getProperty("user.name"));
-      var platform = Runtime.version() + " " + System.getProperty("os.arch") + " " + isRoot;
-      var inputs = new Inputs(top, platform, programs);
-      for (var part : chosen) {
+    // Without root, some tests skip themselves.
+    var isRoot = "root".equals(System.getProperty("user.name"));
+    var platform = Runtime.version() + " " + System.getProperty("os.arch") + " " + isRoot;
+    inputs = new Inputs(top, platform, programs);
+    inputs.ignore(verdictFile);
+    for (var part : all) {
+      if (chosen.contains(part) || part.runs().isEmpty()) {
         keys.put(part, inputs.key(part));
       }
     }
   }
 
-  /// `Verify run|status RUN SUBJECT VERDICTS PROGRAMS START_SECOND TIME`, in the top directory.
+  /// `Verify run|status RUN SUBJECT VERDICTS PROGRAMS START_NANOSECOND TIME`, in the top directory.
   public static void main(String[] words) throws InterruptedException {
     int code;
     try {
@@ -63,7 +65,7 @@ public final class Verify {
       var verify =
           new Verify(
               top, new Request(words[1], words[2]), Path.of(words[3]), words[4], IO::println);
-      var started = Instant.ofEpochSecond(Long.parseLong(words[5]));
+      var started = Instant.EPOCH.plusNanos(Long.parseLong(words[5]));
       var time = words[6].isEmpty() ? ChronoUnit.YEARS.getDuration() : Durations.parse(words[6]);
       code = words[0].equals("status") ? verify.status() : verify.run(started, time);
     } catch (IllegalArgumentException e) {
@@ -94,7 +96,7 @@ public final class Verify {
             "%-9s  %-34s %6s  %s".formatted(word(standing), part.name(), time, last).strip());
       }
     }
-    var due = chosen.stream().filter(part -> standing(part).isDue()).toList();
+    var due = due();
     out.accept("\nParts: " + String.join(", ", counts) + ".");
     if (due.isEmpty()) {
       return 0;
@@ -130,7 +132,7 @@ public final class Verify {
         };
     Runtime.getRuntime().addShutdownHook(new Thread(endParts));
     try {
-      follow(schedule, new ExecutorCompletionService<>(threads), started.plus(time), summary);
+      follow(schedule, new ExecutorCompletionService<>(threads), started, time, summary);
     } finally {
       endParts.run();
     }
@@ -140,26 +142,31 @@ public final class Verify {
             "verify: FLAKY    %s has both failed and passed on this build".formatted(part.name()));
       }
     }
-    if (!schedule.waiting().isEmpty()) {
-      leftOut.addFirst(remainder(schedule.waiting()));
+    var left = request.run().equals("release") ? due() : schedule.waiting();
+    if (!left.isEmpty()) {
+      leftOut.addFirst(remainder(left));
     }
     out.accept(summary.text(leftOut, Duration.between(started, Instant.now())));
-    return summary.hasFailures() ? FAILED : schedule.waiting().isEmpty() ? 0 : UNFINISHED;
+    return summary.hasFailures() ? FAILED : left.isEmpty() ? 0 : UNFINISHED;
   }
 
   private void follow(
-      Schedule schedule, CompletionService<Outcome> outcomes, Instant end, Summary summary)
+      Schedule schedule,
+      CompletionService<Outcome> outcomes,
+      Instant started,
+      Duration time,
+      Summary summary)
       throws IOException, InterruptedException, ExecutionException {
     var runner = new PartRunner(top, top.resolve("target/verify"));
     runner.sweepAll();
     while (true) {
-      var next = schedule.start(Duration.between(Instant.now(), end)).orElse(null);
+      var next = schedule.start(Duration.between(Instant.now(), started.plus(time))).orElse(null);
       if (next != null) {
         out.accept("verify: started  " + next.name());
         var _ = outcomes.submit(() -> runner.run(next, next.limit()));
       } else if (schedule.isBusy()) {
         var outcome = outcomes.take().get();
-        store(outcome);
+        store(outcome, started);
         summary.add(outcome);
         schedule.end(outcome.part(), outcome.passed());
       } else {
@@ -168,10 +175,15 @@ public final class Verify {
     }
   }
 
-  private void store(Outcome outcome) throws IOException {
+  private void store(Outcome outcome, Instant started) throws IOException {
     var name = outcome.part().name();
     var key = keys.get(outcome.part());
-    if (key != null) {
+    var changed = inputs.changed(outcome.part(), started, Instant.now());
+    if (key != null && changed.isPresent()) {
+      out.accept(
+          "verify: %s gets no verdict, because %s has changed during the run"
+              .formatted(name, changed.get()));
+    } else if (key != null) {
       verdicts.add(new Verdict(Instant.now(), name, key, outcome.took(), outcome.passed()));
     }
     out.accept(
@@ -185,12 +197,21 @@ public final class Verify {
         parts.stream()
             .mapToLong(part -> verdicts.estimate(part).toSeconds() / Math.max(1, part.parallel()))
             .sum();
-    return "%d of the parts are still due, which takes about %d min: ./verify --%s"
-        .formatted(parts.size(), Math.ceilDiv(seconds, 60), request.run());
+    return "Parts still due: %d, for about %d min. To go on: ./verify --%s"
+        .formatted(parts.size(), seconds / 60 + 1, request.run());
   }
 
+  private List<Part> due() {
+    return chosen.stream().filter(part -> standing(part).isDue()).toList();
+  }
+
+  /// A part that could not start shares the failure of the part that it needs.
   private Standing standing(Part part) {
-    return verdicts.standing(part, keys.getOrDefault(part, ""));
+    var own = verdicts.standing(part, keys.getOrDefault(part, ""));
+    var needed = all.stream().filter(each -> each.name().equals(part.needs()));
+    return own.isDue() && needed.anyMatch(each -> standing(each) == Standing.FAILED)
+        ? Standing.FAILED
+        : own;
   }
 
   private static String word(Standing standing) {

@@ -78,6 +78,15 @@ class TestRunTest {
   }
 
   @Test
+  void aMistypedPatternIsNamedBesideAGoodOne() {
+    var reporter =
+        new Reporter(new PrintStream(OutputStream.nullOutputStream()), _ -> true, _ -> {});
+    var selection = new Selection(List.of("*#passes", "*#typo", "OfAnotherModuleTest"));
+    assertThat(TestRun.run(List.of(Sample.class.getName()), selection, reporter))
+        .containsExactly("*#typo");
+  }
+
+  @Test
   void aFailedSetUpIsAFailure() {
     assertThat(run(BrokenSetUp.class, _ -> true)).containsExactly("FAILED ");
   }

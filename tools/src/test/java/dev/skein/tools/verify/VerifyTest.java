@@ -148,6 +148,28 @@ class VerifyTest {
   }
 
   @Test
+  void aPartWhoseInputChangesDuringTheRunGetsNoVerdict() throws Exception {
+    write("config/parts.txt", "[runs=release]\nedit | 1s | code | touch -d \"$(date -Ins)\" code");
+    assertThat(release(60)).isEqualTo(Verify.UNFINISHED);
+    assertThat(status(Verify.UNFINISHED)).contains("never run edit");
+  }
+
+  @Test
+  void aFailedPreparationAndAnEarlyExitAreFailures() throws Exception {
+    write(
+        "config/parts.txt",
+        """
+        packages | 1s | | false
+        [runs=release needs=packages]
+        install | 1s | | true
+        [runs=release]
+        exits | 1s | | touch "$SKEIN_PART/unfinished"
+        """);
+    assertThat(release(60)).isEqualTo(Verify.FAILED);
+    assertThat(status(Verify.FAILED)).contains("failed install", "failed exits");
+  }
+
+  @Test
   void aMistypedPartIsRefused() {
     assertThatThrownBy(() -> verify("release", "man*,cdoe"))
         .hasMessageContaining("no part is named \"cdoe\"");

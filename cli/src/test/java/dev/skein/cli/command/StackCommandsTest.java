@@ -290,6 +290,24 @@ class StackCommandsTest {
   }
 
   @Test
+  void anUnchangedImageThatNamesItsDigestAsksNoRegistry() throws IOException {
+    var image = "web:2@" + DIGEST;
+    Files.writeString(
+        project.resolve("compose.yaml"), "{name: shop, services: {web: {image: '" + image + "'}}}");
+    skein.on("GET /skein/v1/images", "{}");
+    skein.on(
+        "GET /services",
+        """
+        [{"Spec": {"Name": "shop_web", "Labels": {"com.docker.stack.image": "%1$s"},
+          "TaskTemplate": {"ContainerSpec": {"Image": "%1$s"}}}}]
+        """
+            .formatted(image));
+    assertThat(stack("deploy", "-d").code()).isZero();
+    assertThat(skein.body(DEPLOY)).contains(image);
+    assertThat(skein.requestLines()).noneMatch(line -> line.contains("/distribution/"));
+  }
+
+  @Test
   void pullNeverAsksNoRegistry() {
     runningWithAnOldDigest();
     assertThat(stack("deploy", "-d", "--pull=never").code()).isZero();

@@ -59,7 +59,9 @@ final class DigestKeepPolicy {
         .filter(
             each ->
                 written(each).equals(written(wanted))
-                    && image(each).startsWith(image(wanted) + "@"))
+                    && (image(wanted).contains("@")
+                        ? image(each).equals(image(wanted))
+                        : image(each).startsWith(image(wanted) + "@")))
         .min(Comparator.comparing(each -> !each.getName().equals(wanted.getName())));
   }
 

@@ -35,8 +35,9 @@ final class MovedTagCheck implements AutoCloseable {
   ///
   /// @param lookUp prepares the call that finds a tag's digest; another thread makes the call
   MovedTagCheck(List<Kept> kept, Function<String, Callable<String>> lookUp) {
-    this.kept = kept;
-    for (var tag : kept.stream().map(Kept::tag).distinct().toList()) {
+    // An image that names its digest follows no tag.
+    this.kept = kept.stream().filter(each -> !each.tag().contains("@")).toList();
+    for (var tag : this.kept.stream().map(Kept::tag).distinct().toList()) {
       var call = lookUp.apply(tag);
       digests.put(tag, CompletableFuture.supplyAsync(() -> digest(call), threads));
     }

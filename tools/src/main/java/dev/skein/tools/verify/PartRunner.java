@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
+import java.util.concurrent.TimeUnit;
 
 /// Runs the command of a part in its own session, and removes what the command leaves.
 ///
@@ -40,7 +41,7 @@ final class PartRunner {
   }
 
   /// Removes what the parts of an interrupted run have left.
-  void sweepAll() throws IOException, InterruptedException {
+  void sweepAll() throws IOException {
     try (var parts = Files.newDirectoryStream(directories)) {
       for (var directory : parts) {
         if (Files.exists(directory.resolve("unswept"))) {
@@ -72,9 +73,10 @@ final class PartRunner {
         problem = "its JVM has ended before its tests";
       }
     } finally {
+      // A further interrupt must not cut the removal short.
       if (process.isAlive()) {
         process.children().forEach(ProcessHandle::destroy);
-        process.waitFor(GRACE);
+        process.onExit().completeOnTimeout(process, GRACE.toSeconds(), TimeUnit.SECONDS).join();
       }
       if (!sweep(directory) && problem.isEmpty()) {
         problem = "it has left something that can't be removed";
@@ -109,9 +111,10 @@ final class PartRunner {
   }
 
   /// `tools/sweep` limits its own time.
-  private boolean sweep(Path directory) throws IOException, InterruptedException {
+  private boolean sweep(Path directory) throws IOException {
     var sweep = logged(directory, "setsid", "tools/sweep", directory.toString()).start();
-    return sweep.waitFor() == 0 && Files.deleteIfExists(directory.resolve("unswept"));
+    return sweep.onExit().join().exitValue() == 0
+        && Files.deleteIfExists(directory.resolve("unswept"));
   }
 
   private ProcessBuilder logged(Path directory, String... command) {

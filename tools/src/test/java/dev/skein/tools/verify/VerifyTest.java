@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -136,6 +137,21 @@ class VerifyTest {
     write("target/verify/manual/made", left + "\n");
     release(10);
     assertThat(left).doesNotExist();
+  }
+
+  @Test
+  void repeatedInterruptsDoNotStopTheRemoval() throws Exception {
+    var part = PartList.parse(List.of("hangs | 1s | | sleep 1000; true")).getFirst();
+    var runner = new PartRunner(top, top.resolve("target"));
+    var run = new FutureTask<>(() -> runner.run(part, Duration.ofMinutes(1)));
+    var thread = Thread.ofPlatform().start(run);
+    while (!thread.join(Duration.ofMillis(5))) {
+      if (ProcessHandle.current().descendants().count() > 1) {
+        thread.interrupt();
+      }
+    }
+    assertThat(run.exceptionNow()).isInstanceOf(InterruptedException.class);
+    assertThat(top.resolve("target/hangs/unswept")).doesNotExist();
   }
 
   @Test

@@ -486,6 +486,12 @@
     </pluginManagement>
     <plugins>
       <plugin>
+        <!-- Plugins run in this order, and the formatter needs the toolchain of the profile "other-jdk". -->
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-toolchains-plugin</artifactId>
+        <version>${maven-toolchains-plugin.version}</version>
+      </plugin>
+      <plugin>
         <groupId>org.codehaus.mojo</groupId>
         <artifactId>exec-maven-plugin</artifactId>
         <version>${exec-maven-plugin.version}</version>
@@ -508,8 +514,7 @@
 
   <profiles>
     <profile>
-      <!-- On JDK 25 Maven compiles within its own JVM, which is much faster. On others it forks a JDK 25.
-           This profile comes first, because the formatter needs the toolchain. -->
+      <!-- On JDK 25 Maven compiles within its own JVM, which is much faster. On others it forks a JDK 25. -->
       <id>other-jdk</id>
       <activation>
         <jdk>!25</jdk>

@@ -16,6 +16,7 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// A file, or a directory with its content.
@@ -85,16 +86,20 @@ public final class FileTree {
     // Unlike toRealPath, this works when another thread has just deleted the directory.
     var inside = path.toFile().getCanonicalPath() + "/";
     // Device numbers would not show a bind mount of the same file system.
-    var mounts =
-        new String(Files.readAllBytes(Path.of("/proc/self/mounts")), StandardCharsets.UTF_8);
-    for (var mount : mounts.strip().split("\n", -1)) {
-      // The kernel writes spaces and backslashes as octal escapes.
-      var point = mount.split(" ", -1)[1].translateEscapes();
-      if ((point + "/").startsWith(inside)) {
-        return Optional.of(point);
-      }
-    }
-    return Optional.empty();
+    return mountPoints("self").stream()
+        .filter(point -> (point + "/").startsWith(inside))
+        .findFirst();
+  }
+
+  /// The mount points that a process sees.
+  ///
+  /// @param process its directory's name in `/proc`
+  public static List<String> mountPoints(String process) throws IOException {
+    var mounts = Files.readAllBytes(Path.of("/proc", process, "mounts"));
+    // The kernel writes spaces and backslashes as octal escapes.
+    return Stream.of(new String(mounts, StandardCharsets.UTF_8).strip().split("\n", -1))
+        .map(mount -> mount.split(" ", -1)[1].translateEscapes())
+        .toList();
   }
 
   private static void deleteOnce(Path path) throws IOException {

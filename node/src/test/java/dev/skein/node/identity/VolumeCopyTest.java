@@ -115,7 +115,7 @@ final class VolumeCopyTest {
   void stop() throws IOException {
     serving.close();
     lab.close();
-    for (var mount : mounts) {
+    for (var mount : mounts.reversed()) {
       Programs.run("umount", List.of("umount", "--lazy", mount.toString()), "");
     }
   }
@@ -355,13 +355,21 @@ final class VolumeCopyTest {
     serving.close();
     order.getJobBuilder().setBytesPerSecond(2 << 20);
     serve();
+    var earlier = Files.createDirectory(directory.resolve("earlier"));
+    mount("tmpfs", "rw", earlier);
+    // Mounts below this one reach other namespaces, as all mounts do under systemd.
+    Programs.run(
+        "mount", List.of("mount", "--bind", "--make-shared", "" + staging, "" + staging), "");
+    mounts.add(staging);
     var pulling = new FutureTask<>(() -> pull(VOLUME_JOB_PHASE_COPYING));
     var thread = Thread.ofVirtual().start(pulling);
     TransferLab.await(
         "progress", () -> progress.stream().anyMatch(p -> p.getBytesDone() > 1 << 20));
     assertThat(progress.getLast().getBytesTotal()).isGreaterThanOrEqualTo(content.length);
-    // All else is read-only for rsync.
+    mount("tmpfs", "rw", Files.createDirectory(staging.resolve("later")));
+    // All else is read-only for rsync, and it holds no other file system that could be unmounted.
     assertThat(ProcFs.table(writers().getFirst() + "/mounts"))
+        .noneMatch(mount -> mount.contains(earlier.toString()))
         .filteredOn(mount -> mount.split(" ", -1)[3].startsWith("rw"))
         .singleElement()
         .asString()

@@ -1,5 +1,6 @@
 package dev.skein.worker.volume.copy;
 
+import dev.skein.host.file.FileTree;
 import dev.skein.host.libc.Libc;
 import dev.skein.host.libc.SystemCallException;
 import dev.skein.host.process.ProcFs;
@@ -12,20 +13,28 @@ import java.math.BigInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ExecutionException;
 
 /// Keeps the target's rsync from changing anything outside one directory, whatever links the source
 /// sends. An rsync client can't change its root, so it gets a mount namespace in which all else is
 /// read-only. That needs the right to mount, and Linux 5.12.
+///
+/// The namespace is private, because a file system that the machine mounts later would arrive
+/// writable. So it does not follow unmounts either, and must drop the file systems that rsync does
+/// not need.
 final class RsyncSandbox {
   private static final int CLONE_FS = 0x200;
   private static final int MS_BIND = 0x1000;
+  private static final long MS_PRIVATE = 0x40000;
+  private static final int MNT_DETACH = 2;
   private static final int SYS_MOUNT_SETATTR = 442;
   private static final int AT_RECURSIVE = 0x8000;
   private static final long MOUNT_ATTR_RDONLY = 1;
   private static final int O_CLOEXEC = 0x80000;
   private static final int ENOSYS = 38;
   private static final int CAP_SYS_ADMIN = 21;
+  private static final Set<String> NEEDED = Set.of("/", "/dev", "/proc", "/usr");
 
   private RsyncSandbox() {}
 
@@ -62,17 +71,33 @@ final class RsyncSandbox {
       Libc.call("unshare", CLONE_FS);
       Libc.call("setns", namespace, 0);
       Libc.call("mount", directory, directory, 0, MS_BIND, 0);
-      // A `struct mount_attr`: what to set, what to clear, and two unused fields.
-      var set = arena.allocateFrom(ValueLayout.JAVA_LONG, MOUNT_ATTR_RDONLY, 0, 0, 0);
+      // A `struct mount_attr`: what to set, what to clear, the propagation, and an unused field.
+      var set = arena.allocateFrom(ValueLayout.JAVA_LONG, MOUNT_ATTR_RDONLY, 0, MS_PRIVATE, 0);
       var clear = arena.allocateFrom(ValueLayout.JAVA_LONG, 0, MOUNT_ATTR_RDONLY, 0, 0);
       Libc.call("syscall", SYS_MOUNT_SETATTR, 0, "/", AT_RECURSIVE, set, set.byteSize());
       Libc.call("syscall", SYS_MOUNT_SETATTR, 0, directory, 0, clear, clear.byteSize());
+      dropMountsBeside(pid, directory.toRealPath() + "/");
       return true;
     } catch (SystemCallException e) {
       if (e.errno() != ENOSYS) {
         throw e;
       }
       return false;
+    }
+  }
+
+  private static void dropMountsBeside(long pid, String directory) throws IOException {
+    for (var point : FileTree.mountPoints(String.valueOf(pid))) {
+      if (NEEDED.contains(point)
+          || directory.startsWith(point + "/")
+          || point.startsWith(directory)) {
+        continue;
+      }
+      try {
+        Libc.call("umount2", point, MNT_DETACH);
+      } catch (SystemCallException e) {
+        // Usually the mount has gone with its parent. A mount that stays is read-only.
+      }
     }
   }
 }

@@ -19,6 +19,8 @@ import org.jspecify.annotations.Nullable;
 /// @param linkLocal with `BRIDGE`: further addresses, each accepted by `Uplinks.isLinkLocal`
 /// @param guest for a virtual machine, with only the networks and MAC addresses of its cards; else
 ///   null
+/// @param advertisedOnly whether host-mode ports without an address answer only at the node's
+///   advertised address
 public record AttachRequest(
     String id,
     Mode mode,
@@ -28,7 +30,8 @@ public record AttachRequest(
     List<String> dnsServers,
     List<Link> bridges,
     List<String> linkLocal,
-    @Nullable Guest guest) {
+    @Nullable Guest guest,
+    boolean advertisedOnly) {
 
   /// The kind of network.
   public enum Mode {
@@ -59,13 +62,28 @@ public record AttachRequest(
       List<PortConfig> ports,
       boolean keepTargets,
       List<String> dnsServers) {
-    this(id, mode, networks, ports, keepTargets, dnsServers, List.of(), List.of(), null);
+    this(id, mode, networks, ports, keepTargets, dnsServers, List.of(), List.of(), null, false);
   }
 
   /// This request for a virtual machine.
   public AttachRequest forGuest(Guest machine) {
     return new AttachRequest(
-        id, mode, networks, ports, keepTargets, dnsServers, bridges, linkLocal, machine);
+        id,
+        mode,
+        networks,
+        ports,
+        keepTargets,
+        dnsServers,
+        bridges,
+        linkLocal,
+        machine,
+        advertisedOnly);
+  }
+
+  /// This request with another value of [#advertisedOnly].
+  public AttachRequest withAdvertisedOnly(boolean only) {
+    return new AttachRequest(
+        id, mode, networks, ports, keepTargets, dnsServers, bridges, linkLocal, guest, only);
   }
 
   /// This request of a virtual machine on the target of its migration. The task gets its ports and

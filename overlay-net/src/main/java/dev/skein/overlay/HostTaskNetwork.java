@@ -103,16 +103,33 @@ public final class HostTaskNetwork implements TaskNetwork {
 
   @Override
   public TaskAddressAndPorts attach(AttachRequest request) throws NetworkRejection {
+    var given = assign(request.id(), placed(request), request.keepTargets(), false);
+    var isOpen =
+        everyAddress
+            && !request.advertisedOnly()
+            && request.ports().stream().anyMatch(HostTaskNetwork::isHost);
+    // The mesh would take a host-mode port with an address for one that other nodes can't reach.
     return new TaskAddressAndPorts(
-        everyAddress && request.ports().stream().anyMatch(HostTaskNetwork::isHost)
-            ? EVERY_ADDRESS
-            : address.getHostAddress(),
-        assign(request.id(), request.ports(), request.keepTargets(), false));
+        isOpen ? EVERY_ADDRESS : address.getHostAddress(),
+        given.stream()
+            .map(port -> isHost(port) ? port.toBuilder().clearHostAddr().build() : port)
+            .toList());
+  }
+
+  /// The request's ports, with this node's address where they answer only there.
+  private List<PortConfig> placed(AttachRequest request) {
+    return request.ports().stream()
+        .map(
+            port ->
+                request.advertisedOnly() && isHost(port) && port.getHostAddr().isEmpty()
+                    ? port.toBuilder().setHostAddr(address.getHostAddress()).build()
+                    : port)
+        .toList();
   }
 
   /// Assigns the ports that lead into a task's namespace. There one target may have several.
-  List<PortConfig> forward(String taskId, List<PortConfig> ports) throws NetworkRejection {
-    return assign(taskId, ports, false, true);
+  List<PortConfig> forward(AttachRequest request) throws NetworkRejection {
+    return assign(request.id(), placed(request), false, true);
   }
 
   private List<PortConfig> assign(

@@ -214,7 +214,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
             .setBridged(request.mode() == Mode.BRIDGE)
             .addAllNameServers(request.dnsServers())
             .addAllLinkLocalAddresses(request.linkLocal())
-            .addAllPorts(hostPorts.forward(request.id(), request.ports()));
+            .addAllPorts(hostPorts.forward(request));
     if (request.guest() != null) {
       record.setGuest(request.guest());
     }

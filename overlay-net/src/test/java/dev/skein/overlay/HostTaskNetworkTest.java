@@ -96,14 +96,39 @@ class HostTaskNetworkTest {
     return portOf(attach(anywhere, "x", List.of(host(80, Protocol.PROTOCOL_TCP, 0))));
   }
 
+  private static AttachRequest bridged(String id, PortConfig port) {
+    return new AttachRequest(
+        id, AttachRequest.Mode.BRIDGE, List.of(), List.of(port), false, List.of());
+  }
+
+  @Test
+  void aHostPortOfTheFirstReleaseStaysAtTheAdvertisedAddress() throws Exception {
+    var open = new HostTaskNetwork(address, true, new Random(3), _ -> false);
+    var port = host(80, Protocol.PROTOCOL_TCP, freePort());
+    var request =
+        new AttachRequest("a", AttachRequest.Mode.HOST, List.of(), List.of(port), false, List.of());
+
+    var elsewhere = InetAddress.ofLiteral("127.83.1.2");
+    try (var _ = new ServerSocket(port.getPublishedPort(), 1, elsewhere)) {
+      assertThatThrownBy(() -> open.attach(request)).hasMessageContaining("cannot have port");
+      var attached = open.attach(request.withAdvertisedOnly(true));
+      assertThat(attached.environment()).containsEntry("SKEIN_ADDR", "127.83.1.1");
+      assertThat(attached.ports()).containsExactly(port);
+    }
+    open.detach("a");
+    assertThat(open.forward(bridged("b", port).withAdvertisedOnly(true)))
+        .extracting(PortConfig::getHostAddr)
+        .containsExactly("127.83.1.1");
+  }
+
   @Test
   void twoAddressesOfTheNodeEachHaveTheirOwnPorts() throws Exception {
     var port = host(80, Protocol.PROTOCOL_TCP, freePort());
-    network.forward("a", List.of(port.toBuilder().setHostAddr("127.83.1.2").build()));
-    network.forward("b", List.of(port.toBuilder().setHostAddr("127.83.1.3").build()));
-    assertThatThrownBy(() -> network.forward("c", List.of(port))).hasMessageContaining("in use");
+    network.forward(bridged("a", port.toBuilder().setHostAddr("127.83.1.2").build()));
+    network.forward(bridged("b", port.toBuilder().setHostAddr("127.83.1.3").build()));
+    assertThatThrownBy(() -> network.forward(bridged("c", port))).hasMessageContaining("in use");
     var foreign = port.toBuilder().setHostAddr("192.0.2.1").build();
-    assertThatThrownBy(() -> network.forward("d", List.of(foreign)))
+    assertThatThrownBy(() -> network.forward(bridged("d", foreign)))
         .hasMessageContaining("no such address");
   }
 

@@ -58,7 +58,7 @@ final class NodeIngress {
     this.tunnel = tunnel;
     this.agent = agent;
     this.applied = applied;
-    driver = new MeshDriver(this::serve, blocking, this::meshLetGo);
+    driver = new MeshDriver(address, this::serve, blocking, this::meshLetGo);
     routing = new NodeRouting(mesh::route, routingStore);
     prober =
         new RouteProber(

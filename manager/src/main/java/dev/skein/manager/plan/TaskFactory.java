@@ -47,9 +47,15 @@ public final class TaskFactory {
       Service service, Task task, Slot slot, TaskState desired, Instant now) {
     var version =
         SpecRevisions.has(service, task) ? task.getSpecVersion() : service.getSpecVersion();
-    return create(service, slot, version, desired, now)
-        .setRestarts(task.getRestarts())
-        .setRestartStreak(task.getRestartStreak());
+    return withRestartsOf(task, create(service, slot, version, desired, now));
+  }
+
+  /// Lets a successor go on with the counts of its predecessor's restarts.
+  public static Task.Builder withRestartsOf(Task task, Task.Builder successor) {
+    if (task.hasRestartWindowSince()) {
+      successor.setRestartWindowSince(task.getRestartWindowSince());
+    }
+    return successor.setRestarts(task.getRestarts()).setRestartStreak(task.getRestartStreak());
   }
 
   /// A status that the managers give a task.

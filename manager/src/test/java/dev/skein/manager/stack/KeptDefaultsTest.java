@@ -4,9 +4,11 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.KeptDefaults;
@@ -16,6 +18,7 @@ import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
 import java.security.SecureRandom;
+import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -84,6 +87,49 @@ class KeptDefaultsTest extends StackWorld {
     createByHand(spec("web").putLabels(Stacks.LABEL, "shop"));
     upgrade();
     assertThat(level("shop")).isEqualTo(KeptDefaults.FORMER);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 5, 7})
+  void onlyAServiceOfTheFirstReleaseKeepsItsPortsAtTheAdvertisedAddress(int release)
+      throws Rejection {
+    runAt(release);
+    createByHand(spec("old"));
+    world.work();
+    assertThat(isAdvertisedOnly("old")).isEqualTo(release == 1);
+
+    upgrade();
+    world.pass(Duration.ofSeconds(1));
+    createByHand(spec("new"));
+    world.work();
+    assertThat(isAdvertisedOnly("old")).isEqualTo(release == 1);
+    assertThat(isAdvertisedOnly("new")).isFalse();
+  }
+
+  private boolean isAdvertisedOnly(String name) {
+    return AssignmentBuilder.full(world.state(), task(name)).getAdvertisedOnly();
+  }
+
+  /// No task runs for the whole window of a minute, and the policy allows two attempts.
+  @ParameterizedTest
+  @CsvSource({"1, 40, true", "1, 10, false", "5, 40, false"})
+  void aServiceOfTheFirstReleaseCountsItsRestartsAnewInEachWindow(
+      int release, int secondsBetweenFailures, boolean goesOn) throws Rejection {
+    runAt(release);
+    var spec = spec("web");
+    spec.getTaskTemplateBuilder()
+        .getRestartPolicyBuilder()
+        .setMaxAttempts(2)
+        .setDelay(Times.proto(Duration.ZERO))
+        .setWindow(Times.proto(Duration.ofMinutes(1)));
+    createByHand(spec);
+    upgrade();
+
+    for (var failure = 0; failure < 8; failure++) {
+      world.work().pass(Duration.ofSeconds(secondsBetweenFailures));
+      world.live(service("web").getId()).forEach(world::fail);
+    }
+    assertThat(world.work().live(service("web").getId())).hasSize(goesOn ? 1 : 0);
   }
 
   @ParameterizedTest

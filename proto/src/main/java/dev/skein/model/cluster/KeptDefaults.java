@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Feature level 7 changed three defaults: whether a deployment looks tags up, whether a Compose
 /// service restarts after exit code 0, and how long a backup may pause tasks. Both meanings are
-/// released, so older objects keep the former one.
+/// released, so older objects keep the former one. Level 5 had changed two more: at which addresses
+/// a published port answers, and how a restart policy's window counts.
 ///
 /// No release before level 8 noted which program wrote an object. The evidence is the level that
 /// the cluster had before it rose to 8.
@@ -29,7 +30,9 @@ public final class KeptDefaults {
   public static Cluster.Builder raised(Cluster cluster, int level, Instant now) {
     var raised = cluster.toBuilder().setFeatureLevel(level);
     return ofNew(cluster) == FORMER && level >= Feature.FEATURE_MEANINGS_VALUE
-        ? raised.setFormerDefaultsUntil(Times.timestamp(now))
+        ? raised
+            .setFormerDefaultsUntil(Times.timestamp(now))
+            .setFormerLevelWasFirst(isFirst(cluster))
         : raised;
   }
 
@@ -50,6 +53,17 @@ public final class KeptDefaults {
                 .isAfter(Times.instant(cluster.getFormerDefaultsUntil()))
         ? ofNew(cluster)
         : ofOldest(cluster);
+  }
+
+  /// Whether a service keeps the defaults of level 1.
+  public static boolean hasFirst(@Nullable Cluster cluster, Service service) {
+    return cluster != null
+        && (isFirst(cluster)
+            || (cluster.getFormerLevelWasFirst() && of(cluster, service) == FORMER));
+  }
+
+  private static boolean isFirst(Cluster cluster) {
+    return FeatureLevels.level(cluster) == Feature.FEATURE_BASE_VALUE;
   }
 
   /// The level whose defaults a stack keeps. Its age does not count, because clients apply these

@@ -129,7 +129,7 @@ public final class Agent implements AutoCloseable {
     link =
         new SessionKeeper(
             config, connector, memory.managers().getAddrsList(), this::post, new SessionListener());
-    core = new AgentCore(memory.mesh());
+    core = new AgentCore(FirstRelease.table(memory));
     recover(memory);
     turnedAtNanos = config.nanoTime().getAsLong();
     loop = config.threads().newThread(this::run);

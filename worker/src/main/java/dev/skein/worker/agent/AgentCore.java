@@ -63,6 +63,7 @@ public final class AgentCore {
   // What every session is told once the node stops its tasks.
   private @Nullable Leaving leaving;
   private @Nullable Instant drainedAt;
+  // False only for a leader of the first release.
   private boolean takesLeaving;
   private boolean takesRestarting;
   private boolean restarting;
@@ -231,8 +232,14 @@ public final class AgentCore {
   private void fromManager(DispatcherMessage message, Instant now) {
     switch (message.getMessageCase()) {
       case ACCEPTED -> accept(message.getAccepted());
-      case ASSIGNMENTS -> assign(message.getAssignments(), now);
-      case MESH -> updateMesh(message.getMesh());
+      case ASSIGNMENTS ->
+          assign(
+              takesLeaving
+                  ? message.getAssignments()
+                  : FirstRelease.completed(message.getAssignments()),
+              now);
+      case MESH ->
+          updateMesh(takesLeaving ? message.getMesh() : FirstRelease.completed(message.getMesh()));
       // The agent's owner takes the keys, apart from what the core saves.
       case ROUTING ->
           unconfirmedRouting = Math.max(unconfirmedRouting, message.getRouting().getIndex());

@@ -64,7 +64,8 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
                   host.getDnsList(),
                   given.bridges,
                   ContainerEndpoints.linkLocal(wanted),
-                  null));
+                  null,
+                  false));
     }
     var namespace = attached.namespace();
     return new Joined(

@@ -14,6 +14,7 @@ import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Assignments;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.GuestReport;
+import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
@@ -34,6 +35,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 final class AgentCoreTest {
 
@@ -321,6 +324,30 @@ final class AgentCoreTest {
             AgentEffect.Send.class,
             send ->
                 assertThat(send.message().getMeshDrained().getTaskIdsList()).containsExactly("t3"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void thePortsOfALeaderOfTheFirstReleaseStayAtTheAdvertisedAddress(boolean isFirst) {
+    manager(
+        DispatcherMessage.newBuilder()
+            .setAccepted(SessionAccepted.newBuilder().setTakesLeaving(!isFirst)));
+    assignments(Assignments.Type.TYPE_COMPLETE, 0, task("t1"));
+    mesh(true, false, endpoint("s1", "t1"));
+
+    assertThat(core.tasks().get("t1").assignment().getAdvertisedOnly()).isEqualTo(isFirst);
+    assertThat(effects)
+        .filteredOn(AgentEffect.ApplyMesh.class::isInstance)
+        .map(effect -> ((AgentEffect.ApplyMesh) effect).services().getFirst().getAdvertisedOnly())
+        .containsExactly(isFirst);
+
+    var managers = ManagerList.newBuilder().addAddrs("192.0.2.1:2377");
+    var memory =
+        new AgentJournal.Memory(
+            List.of(),
+            List.of(endpoint("s1", "t1")),
+            (isFirst ? managers : managers.addNodeIds("m1")).build());
+    assertThat(FirstRelease.table(memory).getFirst().getAdvertisedOnly()).isEqualTo(isFirst);
   }
 
   private void mesh(boolean complete, boolean more, MeshService... services) {

@@ -98,12 +98,12 @@ public final class MovableTasks {
   /// Returns the task that starts on another node, and then takes over from this task.
   public static Task.Builder successor(
       TaskFactory tasks, Service service, Task task, String toNodeId, Instant now) {
-    return tasks
-        .create(service, Slot.of(task), task.getSpecVersion(), TaskState.TASK_STATE_RUNNING, now)
+    var successor =
+        tasks.create(
+            service, Slot.of(task), task.getSpecVersion(), TaskState.TASK_STATE_RUNNING, now);
+    return TaskFactory.withRestartsOf(task, successor)
         .setNodeId(toNodeId)
-        .setMovedFrom(task.getId())
-        .setRestarts(task.getRestarts())
-        .setRestartStreak(task.getRestartStreak());
+        .setMovedFrom(task.getId());
   }
 
   /// The nodes that are ready and active.

@@ -1,5 +1,6 @@
 package dev.skein.manager.service.restart;
 
+import com.google.protobuf.Timestamp;
 import dev.skein.common.time.Backoff;
 import dev.skein.common.time.Times;
 import dev.skein.model.service.Defaults;
@@ -49,11 +50,27 @@ public sealed interface RestartDecision {
         || Defaults.restartCondition(policy) == RestartCondition.RESTART_CONDITION_ANY;
   }
 
-  /// A task that ran for the policy's window resets the count of attempts. A task that ran for the
-  /// longest delay resets the back-off.
+  /// When the window began in which a replacement of this task counts. Only the tasks of a service
+  /// with the defaults of level 1 store that time.
+  static Timestamp windowStart(Task ended, RestartPolicy policy) {
+    return ended.hasRestartWindowSince() && !isWindowOver(ended, policy)
+        ? ended.getRestartWindowSince()
+        : ended.getUpdatedAt();
+  }
+
+  private static boolean isWindowOver(Task ended, RestartPolicy policy) {
+    return ended.hasRestartWindowSince()
+        && Times.instant(ended.getRestartWindowSince())
+            .plus(Times.duration(policy.getWindow()))
+            .isBefore(Times.instant(ended.getUpdatedAt()));
+  }
+
+  /// A task that ran for the policy's window resets the count of attempts, and so does the end of a
+  /// stored window. A task that ran for the longest delay resets the back-off.
   private static RestartDecision attempt(Task ended, RestartPolicy policy) {
     var succeeded =
-        Times.duration(policy.getWindow()).isPositive() && ranFor(ended, policy.getWindow());
+        Times.duration(policy.getWindow()).isPositive()
+            && (ranFor(ended, policy.getWindow()) || isWindowOver(ended, policy));
     var restarts = succeeded ? 0 : ended.getRestarts();
     if (policy.getMaxAttempts() > 0 && restarts >= policy.getMaxAttempts()) {
       return new Stay();

@@ -13,8 +13,11 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -169,7 +172,8 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
 
     private void replaceEnded(
         Task task, Slot slot, SlotHistory history, RequirementsCache service) {
-      switch (RestartDecision.of(task, policy(task, service))) {
+      var policy = policy(task, service);
+      switch (RestartDecision.of(task, policy)) {
         case RestartDecision.Stay() -> {}
         case RestartDecision.Replace(var delay, var restarts, var streak) -> {
           // A task that failed while it waited still serves its delay, or it would be replaced as
@@ -185,6 +189,11 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
                   .successor(service.service(), task, slot, desired, now)
                   .setRestarts(restarts)
                   .setRestartStreak(streak);
+          if (task.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN
+              && KeptDefaults.hasFirst(state.cluster(), service.service())
+              && FeatureLevels.level(state.cluster()) >= Feature.FEATURE_MEANINGS_VALUE) {
+            replacement.setRestartWindowSince(RestartDecision.windowStart(task, policy));
+          }
           if (!delay.isZero()) {
             replacement.setStartAfter(Times.timestamp(now.plus(delay)));
           }

@@ -7,6 +7,7 @@ import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.access.ApiToken;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.network.Ports;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.route.OlderProxies;
@@ -233,6 +234,7 @@ final class MeshTable {
       formerTargets.put(revision.getVersion(), RoutePorts.formerTargets(service, revision));
     }
     mesh.setServiceName(service.getSpec().getName());
+    mesh.setAdvertisedOnly(KeptDefaults.hasFirst(state.cluster(), service));
     if (Defaults.scalesToZero(service.getSpec()) && !service.getStopped()) {
       mesh.setHoldTime(Times.proto(Defaults.AUTOSCALE_HOLD));
     }

@@ -909,6 +909,16 @@ final class DispatcherCoreTest {
     assertThat(older.getEndpointsList()).hasSize(1);
   }
 
+  @Test
+  void theTableSaysWhichServicesAnswerOnlyAtTheAdvertisedAddresses() {
+    assertThat(firstService(world.open("n1")).getAdvertisedOnly()).isTrue();
+
+    var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
+    world.change(
+        ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()).toBuilder());
+    assertThat(firstService(world.open("n2")).getAdvertisedOnly()).isFalse();
+  }
+
   private MeshService firstService(long session) {
     return world.sentTo(session).stream()
         .filter(DispatcherMessage::hasMesh)

@@ -75,13 +75,14 @@ final class TaskSpecs {
     }
     var request =
         new AttachRequest(
-            task.id(),
-            mode,
-            task.assignment().getTask().getAttachmentsList(),
-            task.assignment().getPortsList(),
-            // Images are made to listen where their makers chose.
-            runtime.hasImage(),
-            spec.getContainerSpec().getDnsConfig().getNameserversList());
+                task.id(),
+                mode,
+                task.assignment().getTask().getAttachmentsList(),
+                task.assignment().getPortsList(),
+                // Images are made to listen where their makers chose.
+                runtime.hasImage(),
+                spec.getContainerSpec().getDnsConfig().getNameserversList())
+            .withAdvertisedOnly(task.assignment().getAdvertisedOnly());
     if (runtime != RuntimeKind.VM) {
       return request;
     }

@@ -3,6 +3,7 @@ package dev.skein.worker.agent.mesh;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.MeshStatus;
 import dev.skein.proto.v1.MeshService;
+import java.net.InetAddress;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -25,6 +26,7 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
 
   private static final Logger LOG = LoggerFactory.getLogger(MeshDriver.class);
 
+  private final InetAddress advertised;
   private final Function<EndpointTable, MeshStatus> apply;
   private final Executor blocking;
   private final Consumer<String> letGo;
@@ -39,10 +41,15 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
   /// @param done is shared with the tables that this one has replaced
   private record Pending(List<MeshService> table, CompletableFuture<Void> done) {}
 
+  /// @param advertised this node's address
   /// @param apply applies a table to the mesh
   /// @param letGo gets the draining endpoints to which this mesh can't have a connection
   public MeshDriver(
-      Function<EndpointTable, MeshStatus> apply, Executor blocking, Consumer<String> letGo) {
+      InetAddress advertised,
+      Function<EndpointTable, MeshStatus> apply,
+      Executor blocking,
+      Consumer<String> letGo) {
+    this.advertised = advertised;
     this.apply = apply;
     this.blocking = blocking;
     this.letGo = letGo;
@@ -104,7 +111,7 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
     var next = new LinkedHashMap<MeshService, MeshTableConverter>();
     for (var service : services) {
       var known = converted.get(service);
-      next.put(service, known == null ? MeshTableConverter.of(service) : known);
+      next.put(service, known == null ? MeshTableConverter.of(service, advertised) : known);
     }
     converted = next;
     return MeshTableConverter.join(next.values());

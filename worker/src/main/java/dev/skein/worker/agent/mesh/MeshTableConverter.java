@@ -25,14 +25,16 @@ record MeshTableConverter(EndpointTable table, Set<String> unreachable) {
 
   /// Converts one service.
   ///
+  /// @param advertised this node's address
   /// @return its ports, and the draining endpoints that they lack because they have no port or no
   ///     address: no mesh has a connection to them
-  static MeshTableConverter of(MeshService service) {
+  static MeshTableConverter of(MeshService service, InetAddress advertised) {
     var unreachable = new HashSet<String>();
     service.getEndpointsList().stream()
         .filter(MeshEndpoint::getDraining)
         .forEach(each -> unreachable.add(each.getTaskId()));
     var ports = new ArrayList<PublishedPort>();
+    var usual = service.getAdvertisedOnly() ? Set.of(advertised) : Set.<InetAddress>of();
     for (var port : service.getPortsList()) {
       var behind = Endpoint.behind(service, port);
       behind.forEach(each -> unreachable.remove(each.taskId()));
@@ -45,7 +47,7 @@ record MeshTableConverter(EndpointTable table, Set<String> unreachable) {
               service.hasHoldTime() ? Times.duration(service.getHoldTime()) : null,
               port.getOptions(),
               port.getHostAddr().isEmpty()
-                  ? Set.of()
+                  ? usual
                   : Set.of(InetAddress.ofLiteral(port.getHostAddr()))));
     }
     var http =

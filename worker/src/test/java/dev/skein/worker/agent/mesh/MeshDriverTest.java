@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.ingress.MeshStatus;
 import dev.skein.proto.v1.MeshService;
+import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -14,7 +15,12 @@ final class MeshDriverTest {
   @Test
   void aSkippedTableIsSettledWithTheOneThatReplacesIt() {
     var jobs = new ArrayList<Runnable>();
-    var driver = new MeshDriver(_ -> new MeshStatus(Set.of(), Map.of()), jobs::add, _ -> {});
+    var driver =
+        new MeshDriver(
+            InetAddress.getLoopbackAddress(),
+            _ -> new MeshStatus(Set.of(), Map.of()),
+            jobs::add,
+            _ -> {});
     assertThat(driver.settled()).isDone();
 
     driver.accept(List.of());

@@ -9,10 +9,13 @@ import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
+import java.net.InetAddress;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 final class MeshTableConverterTest {
+  private static final InetAddress ADVERTISED = InetAddress.ofLiteral("192.0.2.7");
 
   private static PortConfig port(int published, int target) {
     return PortConfig.newBuilder().setPublishedPort(published).setTargetPort(target).build();
@@ -85,7 +88,19 @@ final class MeshTableConverterTest {
   }
 
   private static MeshTableConverter convert(List<MeshService> services) {
-    return MeshTableConverter.join(services.stream().map(MeshTableConverter::of).toList());
+    return MeshTableConverter.join(
+        services.stream().map(each -> MeshTableConverter.of(each, ADVERTISED)).toList());
+  }
+
+  @Test
+  void aPortOfTheFirstReleaseAnswersOnlyAtTheAdvertisedAddressUnlessItHasAnother() {
+    var local = port(8443, 443).toBuilder().setHostAddr("127.0.0.1").build();
+    var first = service("s1", List.of(port(8080, 80), local)).toBuilder().setAdvertisedOnly(true);
+    var later = service("s2", List.of(port(9090, 80)));
+
+    assertThat(convert(List.of(first.build(), later)).table().ports())
+        .extracting(PublishedPort::addresses)
+        .containsExactly(Set.of(ADVERTISED), Set.of(InetAddress.ofLiteral("127.0.0.1")), Set.of());
   }
 
   private static MeshTableConverter behindOnePort(MeshEndpoint... endpoints) {

@@ -86,16 +86,14 @@ public final class FileTree {
     // Unlike toRealPath, this works when another thread has just deleted the directory.
     var inside = path.toFile().getCanonicalPath() + "/";
     // Device numbers would not show a bind mount of the same file system.
-    return mountPoints("self").stream()
+    return mountPoints(Path.of("/proc/self/mounts")).stream()
         .filter(point -> (point + "/").startsWith(inside))
         .findFirst();
   }
 
-  /// The mount points that a process sees.
-  ///
-  /// @param process its directory's name in `/proc`
-  public static List<String> mountPoints(String process) throws IOException {
-    var mounts = Files.readAllBytes(Path.of("/proc", process, "mounts"));
+  /// The mount points in a process's file `mounts`.
+  public static List<String> mountPoints(Path table) throws IOException {
+    var mounts = Files.readAllBytes(table);
     // The kernel writes spaces and backslashes as octal escapes.
     return Stream.of(new String(mounts, StandardCharsets.UTF_8).strip().split("\n", -1))
         .map(mount -> mount.split(" ", -1)[1].translateEscapes())

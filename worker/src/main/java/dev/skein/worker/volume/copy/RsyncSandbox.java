@@ -87,7 +87,7 @@ final class RsyncSandbox {
   }
 
   private static void dropMountsBeside(long pid, String directory) throws IOException {
-    for (var point : FileTree.mountPoints(String.valueOf(pid))) {
+    for (var point : FileTree.mountPoints(Path.of("/proc/" + pid + "/mounts"))) {
       if (NEEDED.contains(point)
           || directory.startsWith(point + "/")
           || point.startsWith(directory)) {

@@ -51,7 +51,8 @@ public final class TaskChangeRules {
 
   /// Whether tasks of both revisions are the same, apart from their placement.
   public static boolean isSame(SpecRevision a, SpecRevision b) {
-    return content(a.getTask()).equals(content(b.getTask())) && endpoint(a).equals(endpoint(b));
+    return a.equals(b)
+        || (content(a.getTask()).equals(content(b.getTask())) && endpoint(a).equals(endpoint(b)));
   }
 
   /// Whether a change of its spec gives a service a new revision.

@@ -27,6 +27,20 @@
           </execution>
         </executions>
       </plugin>
+      <plugin>
+        <!-- cli needs this plugin last, when nothing else can run. Here its 180 downloads go beside the generated code. -->
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-dependency-plugin</artifactId>
+        <version>${maven-dependency-plugin.version}</version>
+        <executions>
+          <execution>
+            <id>download-plugin</id>
+            <goals>
+              <goal>properties</goal>
+            </goals>
+          </execution>
+        </executions>
+      </plugin>
     </plugins>
   </build>
 </project>

@@ -48,6 +48,7 @@ public final class Selection {
   private final List<Name> excluded = new ArrayList<>();
   private final boolean onlyFast;
   private final boolean onlySlow;
+  private final boolean namesClasses;
 
   /// @throws IllegalArgumentException if an option is unknown
   public Selection(List<String> arguments) {
@@ -62,9 +63,15 @@ public final class Selection {
         throw new IllegalArgumentException("unknown option " + word);
       }
     }
-    if (included.isEmpty()) {
+    namesClasses = !included.isEmpty();
+    if (!namesClasses) {
       included.add(Name.parse("*"));
     }
+  }
+
+  /// Returns whether the tests are chosen for being fast, and not by their names.
+  public boolean isBySpeed() {
+    return onlyFast && !namesClasses;
   }
 
   /// Returns the names of a module's top-level classes that may have a chosen test, in order.

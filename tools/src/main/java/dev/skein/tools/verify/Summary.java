@@ -18,8 +18,9 @@ import java.util.regex.Pattern;
 
 /// The end of a run's output: what was slow, what was skipped and why, and what has failed.
 final class Summary {
-  /// Twice the limit of a fast class, because a class shares the cores and may warm up its JVM.
-  private static final Duration SLOW = Duration.ofSeconds(10);
+  /// Three times the limit of a fast class, because a class shares the cores and may warm up its
+  /// JVM.
+  private static final Duration SLOW = Duration.ofSeconds(15);
 
   private static final int LOG_LINES_MAX = 25;
   private static final Pattern FINDING =
@@ -76,7 +77,8 @@ final class Summary {
       }
       case CLASS_ENDED -> {
         var took = Duration.ofMillis(Long.parseLong("0" + result.detail()));
-        if (part.words().contains("--fast") && took.compareTo(SLOW) > 0) {
+        var isBySpeed = part.tests().filter(tests -> tests.selection().isBySpeed()).isPresent();
+        if (isBySpeed && took.compareTo(SLOW) > 0) {
           slow.add(Durations.print(took) + "  " + result.className());
         }
       }

@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.BinaryOperator;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 
@@ -81,7 +82,14 @@ final class Verdicts {
     }
   }
 
-  void add(Verdict verdict) throws IOException {
+  /// A new verdict becomes the part's latest, even if another machine's clock was ahead.
+  void add(Verdict given) throws IOException {
+    var ended =
+        all.stream()
+            .filter(other -> other.part().equals(given.part()))
+            .map(other -> other.ended().plusMillis(1))
+            .reduce(given.ended(), BinaryOperator.maxBy(Comparator.naturalOrder()));
+    var verdict = new Verdict(ended, given.part(), given.key(), given.took(), given.passed());
     var line =
         "%s %s %s %ds %s\n"
             .formatted(

@@ -133,7 +133,7 @@ class PartListTest {
                     .anyMatch(file -> file.endsWith(".md")))
         .map(Part::name)
         .containsExactlyInAnyOrder(
-            "manual-pages", "manual-commands", "format", "story-Monitoring", "story-Tutorial");
+            "manual-pages", "manual-commands", "format-all", "story-Monitoring", "story-Tutorial");
   }
 
   private static Part named(String name) {

@@ -122,6 +122,17 @@ class VerifyTest {
   }
 
   @Test
+  void aNewVerdictOutranksOneFromAClockThatWasAhead() throws Exception {
+    release(60);
+    var verdicts = directory.resolve("verdicts");
+    Files.writeString(verdicts, Files.readString(verdicts).replaceAll("(?m)^\\d{4}", "2999"));
+
+    write("broken", "");
+    assertThat(verify("fast", "").run(Instant.now(), Duration.ofHours(1))).isEqualTo(Verify.FAILED);
+    assertThat(status(Verify.FAILED)).contains("failed code");
+  }
+
+  @Test
   void aTornLineCostsNoOtherVerdict() throws Exception {
     release(10);
     Files.writeString(

@@ -33,6 +33,7 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <format.goal>check</format.goal>
     <format.java>${java.home}/bin/java</format.java>
+    <format.sources>all</format.sources>
     <maven.compiler.release>25</maven.compiler.release>
 
     <!-- Runtime libraries. -->
@@ -665,6 +666,7 @@
                     <argument>${project.basedir}/tools/Format.java</argument>
                     <argument>${format.goal}</argument>
                     <argument>${project.basedir}</argument>
+                    <argument>${format.sources}</argument>
                   </arguments>
                 </configuration>
               </execution>

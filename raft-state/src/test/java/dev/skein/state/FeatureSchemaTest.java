@@ -82,7 +82,7 @@ class FeatureSchemaTest {
     var queue = new ArrayDeque<>(List.of(roots));
     while (!queue.isEmpty()) {
       for (var field : queue.remove().getFields()) {
-        if (FeatureLevels.needs(field) <= level && elements.add(element(field))) {
+        if (recordedSince(field) <= level && elements.add(element(field))) {
           switch (field.getJavaType()) {
             case MESSAGE -> queue.add(field.getMessageType());
             case ENUM ->
@@ -95,6 +95,14 @@ class FeatureSchemaTest {
       }
     }
     return elements;
+  }
+
+  /// Level 1 has one field that the digests below level 8 lack. The programs of levels 5 to 7
+  /// reserve its number, and so accept it.
+  private static int recordedSince(FieldDescriptor field) {
+    return field.getFullName().equals("skein.v1.Task.restart_window_start")
+        ? Feature.FEATURE_MEANINGS_VALUE
+        : FeatureLevels.needs(field);
   }
 
   private static String element(FieldDescriptor field) {

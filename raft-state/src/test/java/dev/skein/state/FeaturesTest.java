@@ -70,17 +70,10 @@ class FeaturesTest {
   }
 
   @Test
-  void aFieldThatOnlyOlderProgramsWroteIsNoNewerOne() {
-    var retired = 12;
-    assertThat(Task.getDescriptor().isReservedNumber(retired)).isTrue();
-    var old =
-        Task.newBuilder()
-            .setUnknownFields(
-                UnknownFieldSet.newBuilder()
-                    .addField(retired, UnknownFieldSet.Field.newBuilder().addVarint(1).build())
-                    .build())
-            .build();
-    assertThat(FeatureLevels.beyond(FeatureLevels.PROGRAM, old)).isNull();
+  void theFirstReleasesRestartWindowIsNoNewerField() throws IOException {
+    var old = Task.parseFrom(new byte[] {12 << 3 | 2, 2, 1 << 3, 7});
+    assertThat(old.getRestartWindowStart().getSeconds()).isEqualTo(7);
+    assertThat(FeatureLevels.beyond(1, old)).isNull();
   }
 
   @Test

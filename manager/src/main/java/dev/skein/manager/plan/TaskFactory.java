@@ -52,8 +52,8 @@ public final class TaskFactory {
 
   /// Lets a successor go on with the counts of its predecessor's restarts.
   public static Task.Builder withRestartsOf(Task task, Task.Builder successor) {
-    if (task.hasRestartWindowSince()) {
-      successor.setRestartWindowSince(task.getRestartWindowSince());
+    if (task.hasRestartWindowStart()) {
+      successor.setRestartWindowStart(task.getRestartWindowStart());
     }
     return successor.setRestarts(task.getRestarts()).setRestartStreak(task.getRestartStreak());
   }

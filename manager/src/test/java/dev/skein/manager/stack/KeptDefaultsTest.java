@@ -8,6 +8,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.ServiceAdmission;
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.cluster.FeatureLevels;
@@ -15,10 +16,12 @@ import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.proto.v1.BackupInfo;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -104,6 +107,18 @@ class KeptDefaultsTest extends StackWorld {
     world.work();
     assertThat(isAdvertisedOnly("old")).isEqualTo(release == 1);
     assertThat(isAdvertisedOnly("new")).isFalse();
+    assertThat(warningsOfANewPort("old")).hasSize(release == 1 ? 1 : 0);
+    assertThat(warningsOfANewPort("new")).isEmpty();
+  }
+
+  private List<String> warningsOfANewPort(String name) throws Rejection {
+    var request =
+        UpdateServiceRequest.newBuilder()
+            .setRef(name)
+            .setVersion(service(name).getVersion())
+            .setSpec(service(name).getSpec());
+    request.getSpecBuilder().getEndpointSpecBuilder().addPortsBuilder().setTargetPort(80);
+    return ServiceAdmission.update(world.state(), request.build(), world.now()).warnings();
   }
 
   private boolean isAdvertisedOnly(String name) {
@@ -123,9 +138,11 @@ class KeptDefaultsTest extends StackWorld {
         .setDelay(Times.proto(Duration.ZERO))
         .setWindow(Times.proto(Duration.ofMinutes(1)));
     createByHand(spec);
-    upgrade();
 
     for (var failure = 0; failure < 8; failure++) {
+      if (failure == 2) {
+        upgrade();
+      }
       world.work().pass(Duration.ofSeconds(secondsBetweenFailures));
       world.live(service("web").getId()).forEach(world::fail);
     }

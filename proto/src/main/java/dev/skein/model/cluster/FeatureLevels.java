@@ -78,11 +78,7 @@ public final class FeatureLevels {
       var number = WireFormat.getTagFieldNumber(tag);
       var field = type.findFieldByNumber(number);
       if (field == null || WireFormat.getTagWireType(tag) != wireType(field)) {
-        // Older programs wrote the fields that are reserved now.
-        if (!type.isReservedNumber(number)) {
-          return new Newer("field " + number + " of ", "");
-        }
-        in.skipField(tag);
+        return new Newer("field " + number + " of ", "");
       } else if (level < PROGRAM && needs(field) > level) {
         return new Newer("", field.getName());
       } else if (!canGrow(field)) {

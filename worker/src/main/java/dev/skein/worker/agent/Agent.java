@@ -125,11 +125,11 @@ public final class Agent implements AutoCloseable {
             (id, event) -> post(new AgentEvent.OfTask(id, event)));
     runner.beforeRemoval(task -> hooks.removal.accept(task));
     logs = new LogPublisher(tasks::get, runner::runtimeOf, () -> hooks.storedLogs.get(), blocking);
-    var memory = journal.read();
+    var memory = FirstRelease.completed(journal.read());
     link =
         new SessionKeeper(
             config, connector, memory.managers().getAddrsList(), this::post, new SessionListener());
-    core = new AgentCore(FirstRelease.table(memory));
+    core = new AgentCore(memory.mesh());
     recover(memory);
     turnedAtNanos = config.nanoTime().getAsLong();
     loop = config.threads().newThread(this::run);

@@ -344,10 +344,13 @@ final class AgentCoreTest {
     var managers = ManagerList.newBuilder().addAddrs("192.0.2.1:2377");
     var memory =
         new AgentJournal.Memory(
-            List.of(),
+            List.of(
+                WorkerTask.idle(task("t1"), task("t1").getTask().getStatus(), TASK_STATE_RUNNING)),
             List.of(endpoint("s1", "t1")),
             (isFirst ? managers : managers.addNodeIds("m1")).build());
-    assertThat(FirstRelease.table(memory).getFirst().getAdvertisedOnly()).isEqualTo(isFirst);
+    var read = FirstRelease.completed(memory);
+    assertThat(read.mesh().getFirst().getAdvertisedOnly()).isEqualTo(isFirst);
+    assertThat(read.tasks().getFirst().assignment().getAdvertisedOnly()).isEqualTo(isFirst);
   }
 
   private void mesh(boolean complete, boolean more, MeshService... services) {

@@ -6,12 +6,15 @@ import dev.skein.common.net.NumericAddress;
 import dev.skein.manager.floating.state.ClusterFloating;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.ProxyProtocol;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.SessionAffinity;
 import dev.skein.proto.v1.TrafficPolicy;
 import dev.skein.state.ClusterState;
@@ -57,6 +60,22 @@ final class PortOptionRules {
     }
     checkLimit("max-rate", options.getMaxRate(), name);
     checkLimit("max-connections", options.getMaxConnections(), name);
+  }
+
+  /// Warns if an update gives a service of the first release a port that seems to answer
+  // everywhere.
+  static List<String> keptAddresses(ClusterState state, Service service, ServiceSpec given) {
+    var before = service.getSpec().getEndpointSpec().getPortsList();
+    var isAdded =
+        given.getEndpointSpec().getPortsList().stream()
+            .filter(port -> Ports.address(port).map(InetAddress::isAnyLocalAddress).orElse(true))
+            .anyMatch(port -> !before.contains(port));
+    return isAdded && KeptDefaults.hasFirst(state.cluster(), service)
+        ? List.of(
+            ("service %s comes from Skein's first release, so its ports answer only at each node's"
+                    + " advertised address; to open them on all addresses, create the service anew")
+                .formatted(service.getSpec().getName()))
+        : List.of();
   }
 
   private static void checkAddress(PortConfig port, String name) throws Rejection {

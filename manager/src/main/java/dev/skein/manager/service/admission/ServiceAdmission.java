@@ -173,6 +173,7 @@ public final class ServiceAdmission {
       checkRoom(service, changed);
     }
     warnings.addAll(warnings(state, spec));
+    warnings.addAll(PortOptionRules.keptAddresses(state, service, given));
     return AdmissionResult.of(service.getId(), ChangeSets.update(changed)).with(warnings);
   }
 

@@ -53,14 +53,14 @@ public sealed interface RestartDecision {
   /// When the window began in which a replacement of this task counts. Only the tasks of a service
   /// with the defaults of level 1 store that time.
   static Timestamp windowStart(Task ended, RestartPolicy policy) {
-    return ended.hasRestartWindowSince() && !isWindowOver(ended, policy)
-        ? ended.getRestartWindowSince()
+    return ended.hasRestartWindowStart() && !isWindowOver(ended, policy)
+        ? ended.getRestartWindowStart()
         : ended.getUpdatedAt();
   }
 
   private static boolean isWindowOver(Task ended, RestartPolicy policy) {
-    return ended.hasRestartWindowSince()
-        && Times.instant(ended.getRestartWindowSince())
+    return ended.hasRestartWindowStart()
+        && Times.instant(ended.getRestartWindowStart())
             .plus(Times.duration(policy.getWindow()))
             .isBefore(Times.instant(ended.getUpdatedAt()));
   }

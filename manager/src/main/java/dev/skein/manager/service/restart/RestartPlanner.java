@@ -13,11 +13,9 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -190,9 +188,8 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
                   .setRestarts(restarts)
                   .setRestartStreak(streak);
           if (task.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN
-              && KeptDefaults.hasFirst(state.cluster(), service.service())
-              && FeatureLevels.level(state.cluster()) >= Feature.FEATURE_MEANINGS_VALUE) {
-            replacement.setRestartWindowSince(RestartDecision.windowStart(task, policy));
+              && KeptDefaults.hasFirst(state.cluster(), service.service())) {
+            replacement.setRestartWindowStart(RestartDecision.windowStart(task, policy));
           }
           if (!delay.isZero()) {
             replacement.setStartAfter(Times.timestamp(now.plus(delay)));

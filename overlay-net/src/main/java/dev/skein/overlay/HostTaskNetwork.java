@@ -104,16 +104,19 @@ public final class HostTaskNetwork implements TaskNetwork {
   @Override
   public TaskAddressAndPorts attach(AttachRequest request) throws NetworkRejection {
     var given = assign(request.id(), placed(request), request.keepTargets(), false);
-    var isOpen =
-        everyAddress
-            && !request.advertisedOnly()
-            && request.ports().stream().anyMatch(HostTaskNetwork::isHost);
-    // The mesh would take a host-mode port with an address for one that other nodes can't reach.
+    if (request.advertisedOnly()) {
+      // The mesh would take a host-mode port with an address for one that other nodes can't reach.
+      return new TaskAddressAndPorts(
+          address.getHostAddress(),
+          given.stream()
+              .map(port -> isHost(port) ? port.toBuilder().clearHostAddr().build() : port)
+              .toList());
+    }
     return new TaskAddressAndPorts(
-        isOpen ? EVERY_ADDRESS : address.getHostAddress(),
-        given.stream()
-            .map(port -> isHost(port) ? port.toBuilder().clearHostAddr().build() : port)
-            .toList());
+        everyAddress && request.ports().stream().anyMatch(HostTaskNetwork::isHost)
+            ? EVERY_ADDRESS
+            : address.getHostAddress(),
+        given);
   }
 
   /// The request's ports, with this node's address where they answer only there.

@@ -62,8 +62,7 @@ final class PortOptionRules {
     checkLimit("max-connections", options.getMaxConnections(), name);
   }
 
-  /// Warns if an update gives a service of the first release a port that seems to answer
-  // everywhere.
+  /// Warns if an update gives a service of the first release a port without an address.
   static List<String> keptAddresses(ClusterState state, Service service, ServiceSpec given) {
     var before = service.getSpec().getEndpointSpec().getPortsList();
     var isAdded =

@@ -36,7 +36,7 @@ public record ExperimentPlan(List<Entry> entries, List<String> refusals) {
       return switch (target.kind()) {
         case LEADER, MANAGER, FOLLOWER -> manager;
         case WORKER -> !manager;
-        case ANY -> true;
+        case ANY, SERVICE, OWNER, STANDBY -> true;
         case NAMED -> name.equals(target.word());
       };
     }
@@ -159,7 +159,8 @@ public record ExperimentPlan(List<Entry> entries, List<String> refusals) {
     return step.fault().lasting()
         && switch (step.target().kind()) {
           case LEADER, FOLLOWER, MANAGER -> true;
-          case WORKER -> false;
+          // Their nodes are unknown until the step begins, when the run's guard decides.
+          case WORKER, SERVICE, OWNER, STANDBY -> false;
           case ANY, NAMED ->
               members.stream()
                   .filter(member -> member.manager() && member.isAllowed())

@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /// One step of a method: waits for its time, injects the fault, and undoes it at its end. Each step
 /// has its own thread, so that a slow undo delays no other step.
@@ -37,6 +38,7 @@ final class FaultInjector {
   private final Thread thread;
   private SplittableRandom random;
   private long methodMillis;
+  private Targets.@Nullable Place place;
   private volatile String state;
   private volatile String node = "";
   private volatile long beginMillis = -1;
@@ -197,7 +199,16 @@ final class FaultInjector {
       case WORKER -> any(cluster.workers());
       case ANY -> any(cluster.nodes());
       case NAMED -> cluster.node(target.word());
+      case SERVICE, OWNER, STANDBY -> anyOf(Targets.find(cluster, target));
     };
+  }
+
+  /// Chooses a node, and one of the places on it.
+  private ChaosNode anyOf(List<Targets.Place> places) throws IOException {
+    var chosen = any(places.stream().map(Targets.Place::node).distinct().toList());
+    var there = places.stream().filter(each -> each.node().equals(chosen)).toList();
+    place = there.get(random.nextInt(there.size()));
+    return chosen;
   }
 
   /// A random node among those that run and allow faults.

@@ -1,0 +1,128 @@
+package dev.skein.chaos.probe;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import dev.skein.chaos.lab.ChaosNode;
+import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.LogFrames;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.format.Json;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+
+/// A command in one of a service's running tasks, which must exit with 0. It travels through the
+/// managers and the task's daemon, as `skein exec` does.
+///
+/// @param text must occur in the command's standard output
+public record CommandProbe(String service, List<String> command, String text) implements AppProbe {
+
+  private static final int MANAGER_SECONDS = 3;
+  private static final int ERROR_BYTES_MAX = 1_000;
+
+  @Override
+  public String label() {
+    return "command in " + service;
+  }
+
+  @Override
+  public List<String> nodes() {
+    return List.of();
+  }
+
+  @Override
+  public CommandProbe numbered(long number) {
+    var words = command.stream().map(word -> word.replace(NUMBER, Long.toString(number)));
+    return new CommandProbe(service, words.toList(), text);
+  }
+
+  @Override
+  public Reply send(ProbeClient client, String address, int bytesMax) {
+    var managers =
+        client.cluster().entries().stream().filter(each -> !client.isAway(each.name())).toList();
+    if (managers.isEmpty()) {
+      return Reply.bad(-1, "no manager runs");
+    }
+    try (var api = client.next("managers", managers).client(MANAGER_SECONDS);
+        var deadline = new Deadline(api)) {
+      return inAnyTask(client, api, deadline, bytesMax);
+    } catch (IOException e) {
+      return unseen(e);
+    }
+  }
+
+  private Reply inAnyTask(ProbeClient client, EngineClient api, Deadline deadline, int bytesMax)
+      throws IOException {
+    var filters = Map.of("service", List.of(service), "desired-state", List.of("running"));
+    var target = RequestTarget.of("/tasks").filters(filters).toString();
+    var running =
+        ApiException.unlessMissing(() -> api.list(target).asList()).orElse(List.of()).stream()
+            .filter(task -> Json.text(task, "Status.State").equals("running"))
+            .toList();
+    if (running.isEmpty()) {
+      return Reply.bad(-1, service + " has no running task");
+    }
+    var living = running.stream().filter(task -> !isAway(client, task)).toList();
+    var choices = living.isEmpty() ? running : living;
+    try {
+      return run(api, Json.text(client.next(label(), choices), "ID"), bytesMax);
+    } catch (IOException e) {
+      // A change of the leader ends a command in a task that is well.
+      var managerIsAway =
+          client.cluster().managers().stream().map(ChaosNode::name).anyMatch(client::isAway);
+      return managerIsAway && !living.isEmpty() ? unseen(e) : deadline.failure(e);
+    }
+  }
+
+  private static boolean isAway(ProbeClient client, JsonElement task) {
+    return client.cluster().nodes().stream()
+        .filter(node -> client.isAway(node.name()))
+        .anyMatch(node -> client.idOf(node).equals(Json.text(task, "NodeID")));
+  }
+
+  private static Reply unseen(IOException cause) {
+    return new Reply(Reply.Kind.UNSEEN, -1, Reply.bad(cause).text());
+  }
+
+  private Reply run(EngineClient api, String task, int bytesMax) throws IOException {
+    var config = new JsonObject();
+    config.add("Cmd", Json.strings(command));
+    config.addProperty("AttachStdout", true);
+    config.addProperty("AttachStderr", true);
+    var create = RequestTarget.of("/skein/v1/services", task).path("/exec").toString();
+    var exec = "/exec/" + Json.text(api.post(create, config), "Id");
+    var output = new ByteArrayOutputStream();
+    var errors = new ByteArrayOutputStream();
+    var frames = new LogFrames(api.duplex(exec + "/start").received());
+    for (var frame = frames.next(); frame != null; frame = frames.next()) {
+      if (frame.stream() == LogFrames.SYSTEM_ERROR) {
+        throw new IOException(new String(frame.payload(), UTF_8).strip());
+      }
+      var isOutput = frame.stream() == LogFrames.STDOUT;
+      append(isOutput ? output : errors, frame.payload(), isOutput ? bytesMax : ERROR_BYTES_MAX);
+    }
+    // The stream has used up the connection.
+    api.close();
+    var code = (int) Json.number(api.object(exec + "/json"), "ExitCode", -1);
+    if (code < 0) {
+      throw new IOException("the command's end is unknown");
+    }
+    return code == 0
+        ? Reply.containing(code, output.toString(UTF_8), text)
+        : Reply.bad(code, "exit code %d %s".formatted(code, errors.toString(UTF_8)).strip());
+  }
+
+  private static void append(ByteArrayOutputStream to, byte[] bytes, int sizeMax) {
+    to.write(bytes, 0, Math.min(bytes.length, sizeMax - to.size()));
+  }
+
+  /// Leaves out the command, which may hold secrets.
+  @Override
+  public String toString() {
+    return label();
+  }
+}

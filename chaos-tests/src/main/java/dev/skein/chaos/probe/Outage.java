@@ -1,0 +1,92 @@
+package dev.skein.chaos.probe;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+
+/// What the visitors of one probe missed within a period. Pure.
+///
+/// @param probe the probe's label
+/// @param gaps the times in which visitors arrived and none got a good answer, in order
+/// @param requests number of visits that began in the period
+/// @param failed number of those without a good answer
+/// @param why what was wrong with the first of them; empty if none failed
+public record Outage(String probe, List<Gap> gaps, int requests, int failed, String why) {
+
+  /// A shorter time without an answer is no outage.
+  public static final Duration GAP_MIN = Duration.ofSeconds(1);
+
+  /// From the arrival of a visitor until anybody's next good answer, by the monotonic clock.
+  public record Gap(long fromNanos, long untilNanos) {
+
+    /// The gap's length.
+    public Duration length() {
+      return Duration.ofNanos(untilNanos - fromNanos);
+    }
+  }
+
+  /// Measures a period.
+  ///
+  /// @param visits in any order; those around the period tell how far a gap reaches into it
+  /// @param interval between two arrivals; a gap spans at least two
+  public static Outage of(
+      String probe, List<Visit> visits, Duration interval, long fromNanos, long untilNanos) {
+    var arrivals = visits.stream().sorted(Comparator.comparingLong(Visit::beginNanos)).toList();
+    var shortest = Math.max(GAP_MIN.toNanos(), interval.toNanos() * 3 / 2);
+    var gaps = new ArrayList<Gap>();
+    for (var gap : gaps(arrivals, untilNanos)) {
+      var within =
+          new Gap(Math.max(gap.fromNanos, fromNanos), Math.min(gap.untilNanos, untilNanos));
+      if (gap.length().toNanos() >= shortest && within.length().isPositive()) {
+        gaps.add(within);
+      }
+    }
+    var begun =
+        arrivals.stream()
+            .filter(visit -> visit.beginNanos() >= fromNanos && visit.beginNanos() < untilNanos)
+            .filter(visit -> visit.kind() != Reply.Kind.UNSEEN)
+            .toList();
+    var failed = begun.stream().filter(Visit::failed).toList();
+    var why = failed.isEmpty() ? "" : describe(failed.getFirst());
+    return new Outage(probe, List.copyOf(gaps), begun.size(), failed.size(), why);
+  }
+
+  private static String describe(Visit visit) {
+    return visit.node().isEmpty() ? visit.why() : visit.why() + " through " + visit.node();
+  }
+
+  /// All gaps, however short. A visit that could not be observed begins none.
+  private static List<Gap> gaps(List<Visit> arrivals, long untilNanos) {
+    var answers =
+        arrivals.stream()
+            .filter(visit -> visit.kind() == Reply.Kind.GOOD)
+            .mapToLong(Visit::endNanos)
+            .sorted()
+            .toArray();
+    var gaps = new ArrayList<Gap>();
+    var next = 0;
+    for (var visit : arrivals) {
+      var begin = visit.beginNanos();
+      if (visit.kind() == Reply.Kind.UNSEEN
+          || (!gaps.isEmpty() && begin < gaps.getLast().untilNanos)) {
+        continue;
+      }
+      while (next < answers.length && answers[next] < begin) {
+        next++;
+      }
+      gaps.add(new Gap(begin, next < answers.length ? answers[next] : Math.max(begin, untilNanos)));
+    }
+    return gaps;
+  }
+
+  /// The whole time without an answer.
+  public Duration total() {
+    return gaps.stream().map(Gap::length).reduce(Duration.ZERO, Duration::plus);
+  }
+
+  /// The longest time without an answer.
+  public Duration longest() {
+    return gaps.stream().map(Gap::length).max(Duration::compareTo).orElse(Duration.ZERO);
+  }
+}

@@ -1,0 +1,102 @@
+package dev.skein.chaos.probe;
+
+import dev.skein.chaos.lab.ChaosCluster;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
+
+/// All visitors of a run: a [VisitorStream] for each probe. Thread-safe.
+public final class Visitors implements AutoCloseable {
+
+  /// The default number of visitors of each probe in a second.
+  public static final int RATE_DEFAULT = 10;
+
+  /// Each command starts a process in a task, so commands arrive no faster than this.
+  private static final Duration COMMAND_INTERVAL = Duration.ofSeconds(1);
+
+  private final ProbeClient client;
+  private final Duration interval;
+  private final LongSupplier nanoTime;
+  private final List<VisitorStream> streams = new CopyOnWriteArrayList<>();
+
+  /// Visitors without a probe.
+  ///
+  /// @param ratePerSecond visitors of each probe, through all nodes together
+  /// @param nanoTime monotonic clock in nanoseconds
+  public Visitors(ChaosCluster cluster, int ratePerSecond, LongSupplier nanoTime) {
+    this.client = new ProbeClient(cluster);
+    this.interval = Duration.ofSeconds(1).dividedBy(ratePerSecond);
+    this.nanoTime = nanoTime;
+  }
+
+  /// Starts the visitors of a probe.
+  public VisitorStream add(AppProbe probe) {
+    return add(probe, probe.label(), 1, _ -> {});
+  }
+
+  VisitorStream add(AppProbe probe, String label, long first, LongConsumer answered) {
+    var isCommand = probe instanceof CommandProbe;
+    if (isCommand) {
+      client.learnIds();
+    }
+    var equal = streams.stream().filter(other -> other.label().startsWith(label)).toList();
+    var isTaken = equal.stream().anyMatch(other -> other.label().equals(label));
+    var stream =
+        new VisitorStream(
+            client,
+            probe,
+            isTaken ? "%s (%d)".formatted(label, equal.size() + 1) : label,
+            isCommand ? COMMAND_INTERVAL : interval,
+            nanoTime);
+    streams.add(stream);
+    stream.start(first, answered);
+    return stream;
+  }
+
+  ProbeClient client() {
+    return client;
+  }
+
+  /// The streams, in the order of their start.
+  public List<VisitorStream> streams() {
+    return List.copyOf(streams);
+  }
+
+  /// Sends no visitors through a node that a fault takes away. Each call needs one [#readmit].
+  public void avoid(String node) {
+    client.leaves(node);
+  }
+
+  /// Sends visitors through a node again once it answers, and at the latest after 30 seconds.
+  public void readmit(String node) {
+    streams.forEach(stream -> stream.returns(node));
+    client.returns(node);
+  }
+
+  /// Whether a node that was readmitted gets no visitors yet.
+  public boolean awaitsNode() {
+    return streams.stream().anyMatch(VisitorStream::awaitsNode);
+  }
+
+  /// What each probe's visitors missed in a period; see [VisitorStream#between].
+  public List<Outage> between(long fromNanos, long untilNanos) {
+    return streams.stream().map(stream -> stream.between(fromNanos, untilNanos)).toList();
+  }
+
+  /// The first [VisitorStream#trouble] of any probe; empty if there is none.
+  public String trouble(long sinceNanos) {
+    return streams.stream()
+        .map(stream -> stream.trouble(sinceNanos))
+        .filter(trouble -> !trouble.isEmpty())
+        .findFirst()
+        .orElse("");
+  }
+
+  /// Ends the arrivals.
+  @Override
+  public void close() {
+    streams.forEach(VisitorStream::stop);
+  }
+}

@@ -52,6 +52,7 @@ final class FaultListing {
   static String example(Fault fault) {
     var options =
         fault.options().stream()
+            .filter(option -> !(option.byDefault().isEmpty() && "".matches(option.pattern())))
             .map(option -> option.name() + ": \"" + option.byDefault() + "\"")
             .collect(Collectors.joining(", "));
     return "  - {at: 10s, fault: %s, target: any%s%s}"

@@ -13,17 +13,19 @@ final class ClientFaults {
   static List<Fault> all() {
     return List.of(
         new Fault(
-            "mesh.full",
-            "Clients hold all connections that a published port gives",
-            "Idle connections to the port at this node, as many as there can be. The daemon keeps"
-                + " enough of its files for itself: further clients of this port are refused at"
-                + " once, while its other ports, the API and the managers' log work on.",
-            List.of(),
-            true,
-            List.of(
-                new Fault.Option("port", "8080", "[1-9][0-9]{0,4}", "a published port"),
-                new Fault.Option("clients", "10000", "[1-9][0-9]{0,4}", "a number of connections")),
-            ClientFaults::hold));
+                "mesh.full",
+                "Clients hold all connections that a published port gives",
+                "Idle connections to the port at this node, as many as there can be. The daemon keeps"
+                    + " enough of its files for itself: further clients of this port are refused at"
+                    + " once, while its other ports, the API and the managers' log work on.",
+                List.of(),
+                true,
+                List.of(
+                    new Fault.Option("port", "8080", "[1-9][0-9]{0,4}", "a published port"),
+                    new Fault.Option(
+                        "clients", "10000", "[1-9][0-9]{0,4}", "a number of connections")),
+                ClientFaults::hold)
+            .leaving());
   }
 
   private static Injection hold(FaultTarget target) throws IOException {

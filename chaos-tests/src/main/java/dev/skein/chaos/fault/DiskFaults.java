@@ -57,33 +57,37 @@ final class DiskFaults {
             List.of(new Option("ms", "200", "[1-9][0-9]{1,2}", "milliseconds of each, to 999")),
             DiskFaults::slow),
         Fault.of(
-            "disk.fail",
-            "The node's disk fails all reads and writes",
-            "Every access gets an input/output error, fsync too (the file system is shut down). A"
-                + " manager must stop within seconds and never acknowledge what it could not store."
-                + " What was not fsynced is lost.",
-            DiskFaults::fail,
-            FaultRequirement.DISK),
+                "disk.fail",
+                "The node's disk fails all reads and writes",
+                "Every access gets an input/output error, fsync too (the file system is shut down). A"
+                    + " manager must stop within seconds and never acknowledge what it could not store."
+                    + " What was not fsynced is lost.",
+                DiskFaults::fail,
+                FaultRequirement.DISK)
+            .leaving(),
         new Fault(
-            "disk.sync-fail",
-            "The node's disk fails to fsync, while reads and writes go on",
-            "Each fsync of the daemon returns an input/output error (strace steps into its system"
-                + " calls, which slows it down too). What the kernel took and could not store is"
-                + " lost without another word, so that trying again proves nothing: a manager must"
-                + " stop within seconds and acknowledge nothing that a majority has not stored.",
-            List.of(FaultRequirement.TRACER),
-            true,
-            List.of(
-                new Option("which", "all", "all|first", "all of them, or each thread's first one")),
-            DiskFaults::failSync),
+                "disk.sync-fail",
+                "The node's disk fails to fsync, while reads and writes go on",
+                "Each fsync of the daemon returns an input/output error (strace steps into its system"
+                    + " calls, which slows it down too). What the kernel took and could not store is"
+                    + " lost without another word, so that trying again proves nothing: a manager must"
+                    + " stop within seconds and acknowledge nothing that a majority has not stored.",
+                List.of(FaultRequirement.TRACER),
+                true,
+                List.of(
+                    new Option(
+                        "which", "all", "all|first", "all of them, or each thread's first one")),
+                DiskFaults::failSync)
+            .leaving(),
         Fault.of(
-            "power.cut",
-            "The node's power fails; what was not fsynced is lost",
-            "All processes die and the file system loses what it was not told to keep. After the"
-                + " restart each acknowledged write must still be there, and the term and vote that"
-                + " the node had given.",
-            DiskFaults::cutPower,
-            FaultRequirement.DISK));
+                "power.cut",
+                "The node's power fails; what was not fsynced is lost",
+                "All processes die and the file system loses what it was not told to keep. After the"
+                    + " restart each acknowledged write must still be there, and the term and vote that"
+                    + " the node had given.",
+                DiskFaults::cutPower,
+                FaultRequirement.DISK)
+            .leaving());
   }
 
   private static Injection fill(FaultTarget target) throws IOException {

@@ -4,7 +4,9 @@ import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.lab.FaultableHost;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.function.Function;
 
 /// A kind of fault.
 ///
@@ -15,6 +17,7 @@ import java.util.Optional;
 /// @param lasting whether it lasts until it is ended; otherwise it is over once injected, and its
 ///     end only repairs
 /// @param options the fault's own options
+/// @param effects its [Effect], by the values of its options
 public record Fault(
     String name,
     String summary,
@@ -22,12 +25,50 @@ public record Fault(
     List<FaultRequirement> needs,
     boolean lasting,
     List<Option> options,
-    Action action) {
+    Action action,
+    Function<Map<String, String>, Effect> effects) {
+
+  /// Whether a visitor can expect answers through a node while a fault is in force.
+  public enum Effect {
+    /// The target goes on answering, and so do the others.
+    NODE_STAYS,
+    /// Only the other nodes go on answering.
+    NODE_LEAVES,
+    /// No node answers.
+    ALL_NODES_LEAVE
+  }
+
+  /// A fault whose target goes on answering.
+  public Fault(
+      String name,
+      String summary,
+      String explanation,
+      List<FaultRequirement> needs,
+      boolean lasting,
+      List<Option> options,
+      Action action) {
+    this(name, summary, explanation, needs, lasting, options, action, _ -> Effect.NODE_STAYS);
+  }
+
+  /// The fault's effect with these options; missing ones have their defaults.
+  public Effect effect(Map<String, String> options) {
+    return effects.apply(options);
+  }
+
+  /// The same fault with another effect.
+  Fault with(Function<Map<String, String>, Effect> effects) {
+    return new Fault(name, summary, explanation, needs, lasting, options, action, effects);
+  }
+
+  /// The same fault with the effect that its target leaves.
+  Fault leaving() {
+    return with(_ -> Effect.NODE_LEAVES);
+  }
 
   /// An option of a fault.
   ///
   /// @param name as in experiments
-  /// @param byDefault default value
+  /// @param byDefault default value; an option whose value is empty is not set
   /// @param pattern regular expression for valid values
   /// @param says description, with the unit
   public record Option(String name, String byDefault, String pattern, String says) {}

@@ -35,7 +35,7 @@ public final class FaultCatalogue {
     return FAULTS.stream().filter(fault -> fault.name().equals(name)).findFirst();
   }
 
-  /// A fault's options: the given values, and defaults for the others.
+  /// A fault's options: the given values, and defaults for the others. Leaves out empty values.
   ///
   /// @throws IllegalArgumentException if an option is unknown or malformed; the message names it
   public static Map<String, String> options(Fault fault, Map<String, String> given) {
@@ -54,7 +54,9 @@ public final class FaultCatalogue {
             "%s: %s: \"%s\" is not %s"
                 .formatted(fault.name(), option.name(), value, option.says()));
       }
-      options.put(option.name(), value);
+      if (!value.isEmpty()) {
+        options.put(option.name(), value);
+      }
     }
     return options;
   }

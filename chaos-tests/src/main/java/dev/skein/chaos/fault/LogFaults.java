@@ -43,28 +43,31 @@ final class LogFaults {
   static List<Fault> all() {
     return List.of(
         Fault.of(
-            "log.torn",
-            "The end of a manager's log is missing",
-            "The daemon is killed, and the last bytes of its log are zeroed, as when a disk had"
-                + " kept only a part of the last write. The manager drops what is not whole and"
-                + " gets it again from the others.",
-            target -> damage(target, "log_", LogFaults::tear),
-            FaultRequirement.LAB),
+                "log.torn",
+                "The end of a manager's log is missing",
+                "The daemon is killed, and the last bytes of its log are zeroed, as when a disk had"
+                    + " kept only a part of the last write. The manager drops what is not whole and"
+                    + " gets it again from the others.",
+                target -> damage(target, "log_", LogFaults::tear),
+                FaultRequirement.LAB)
+            .leaving(),
         Fault.of(
-            "log.flip",
-            "A bit of a manager's log is flipped",
-            "The daemon is killed, and one bit in its log is flipped. The checksum of the"
-                + " entry tells: the manager refuses to start, or drops the log's end and gets it"
-                + " again.",
-            target -> damage(target, "log_", LogFaults::flip),
-            FaultRequirement.LAB),
+                "log.flip",
+                "A bit of a manager's log is flipped",
+                "The daemon is killed, and one bit in its log is flipped. The checksum of the"
+                    + " entry tells: the manager refuses to start, or drops the log's end and gets it"
+                    + " again.",
+                target -> damage(target, "log_", LogFaults::flip),
+                FaultRequirement.LAB)
+            .leaving(),
         Fault.of(
-            "snapshot.flip",
-            "A bit of a manager's snapshot is flipped",
-            "The daemon is killed, and one bit in its newest snapshot is flipped. Its seal"
-                + " tells: the manager refuses to start.",
-            target -> damage(target, "snapshot.", LogFaults::flip),
-            FaultRequirement.LAB));
+                "snapshot.flip",
+                "A bit of a manager's snapshot is flipped",
+                "The daemon is killed, and one bit in its newest snapshot is flipped. Its seal"
+                    + " tells: the manager refuses to start.",
+                target -> damage(target, "snapshot.", LogFaults::flip),
+                FaultRequirement.LAB)
+            .leaving());
   }
 
   /// Damages a file.

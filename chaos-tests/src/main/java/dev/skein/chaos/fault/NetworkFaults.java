@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 
 /// Networks that lose, cut or slow traffic. Except for `delay`, each fault is a packet filter table
@@ -68,19 +69,22 @@ final class NetworkFaults {
                         + " drop",
                     Direction.BOTH)),
         new Fault(
-            "reset",
-            "The node's connections are reset",
-            "Each TCP packet to the node is answered by a reset, as by a firewall that has lost its"
-                + " table. Connections must be made again; calls that were under way are not given"
-                + " twice.",
-            List.of(FaultRequirement.FILTER),
-            true,
-            List.of(PEERS),
-            target ->
-                filter(
-                    target,
-                    "ip %s { " + addresses(target) + " } meta l4proto tcp reject with tcp reset",
-                    Direction.IN)),
+                "reset",
+                "The node's connections are reset",
+                "Each TCP packet to the node is answered by a reset, as by a firewall that has lost its"
+                    + " table. Connections must be made again; calls that were under way are not given"
+                    + " twice.",
+                List.of(FaultRequirement.FILTER),
+                true,
+                List.of(PEERS),
+                target ->
+                    filter(
+                        target,
+                        "ip %s { "
+                            + addresses(target)
+                            + " } meta l4proto tcp reject with tcp reset",
+                        Direction.IN))
+            .with(NetworkFaults::effectOfCut),
         new Fault(
             "rate",
             "The node's network is slow",
@@ -112,13 +116,21 @@ final class NetworkFaults {
 
   private static Fault cut(String name, String summary, String explanation, Direction direction) {
     return new Fault(
-        name,
-        summary,
-        explanation,
-        List.of(FaultRequirement.FILTER),
-        true,
-        List.of(PEERS),
-        target -> filter(target, "ip %s { " + addresses(target) + " } drop", direction));
+            name,
+            summary,
+            explanation,
+            List.of(FaultRequirement.FILTER),
+            true,
+            List.of(PEERS),
+            target -> filter(target, "ip %s { " + addresses(target) + " } drop", direction))
+        .with(NetworkFaults::effectOfCut);
+  }
+
+  /// A node that still reaches some others can pass its visitors on.
+  private static Fault.Effect effectOfCut(Map<String, String> options) {
+    return options.getOrDefault(PEERS.name(), PEERS.byDefault()).equals("all")
+        ? Fault.Effect.NODE_LEAVES
+        : Fault.Effect.NODE_STAYS;
   }
 
   private static String addresses(FaultTarget target) throws IOException {

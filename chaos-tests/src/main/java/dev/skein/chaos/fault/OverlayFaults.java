@@ -44,11 +44,12 @@ final class OverlayFaults {
                 + " must correct them within seconds.",
             target -> new OverlayFaults(target).misdirect()),
         fault(
-            "overlay.kill",
-            "The daemon is killed while it connects a task",
-            "SIGKILL to the daemon as soon as a new task's namespace appears. The next daemon must"
-                + " get the task connected and leave nothing half-made behind.",
-            target -> new OverlayFaults(target).killMidway()));
+                "overlay.kill",
+                "The daemon is killed while it connects a task",
+                "SIGKILL to the daemon as soon as a new task's namespace appears. The next daemon must"
+                    + " get the task connected and leave nothing half-made behind.",
+                target -> new OverlayFaults(target).killMidway())
+            .leaving());
   }
 
   private static Fault fault(String name, String summary, String explanation, Fault.Action action) {

@@ -1,9 +1,11 @@
 package dev.skein.chaos.fault;
 
+import dev.skein.chaos.fault.Fault.Option;
 import dev.skein.cli.dev.DevNode;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 
 /// Daemons, machines and tasks that die or freeze.
 final class ProcessFaults {
@@ -13,29 +15,32 @@ final class ProcessFaults {
   static List<Fault> all() {
     return List.of(
         Fault.of(
-            "kill",
-            "The daemon is killed; its tasks go on",
-            "SIGKILL to the daemon alone, as by the kernel when memory is short. Its tasks go on"
-                + " and the next daemon takes them over. If it led, another manager must lead"
-                + " within a second or two; no acknowledged write is lost.",
-            ProcessFaults::kill,
-            FaultRequirement.PROCESS),
+                "kill",
+                "The daemon is killed; its tasks go on",
+                "SIGKILL to the daemon alone, as by the kernel when memory is short. Its tasks go on"
+                    + " and the next daemon takes them over. If it led, another manager must lead"
+                    + " within a second or two; no acknowledged write is lost.",
+                ProcessFaults::kill,
+                FaultRequirement.PROCESS)
+            .leaving(),
         Fault.of(
-            "crash",
-            "The daemon and all its tasks are killed",
-            "SIGKILL to everything on the node, as if the machine had stopped; its disk keeps what"
-                + " was written. Its replicas must run elsewhere a few seconds later, and nothing"
-                + " may run twice when it returns.",
-            ProcessFaults::crash,
-            FaultRequirement.PROCESS),
+                "crash",
+                "The daemon and all its tasks are killed",
+                "SIGKILL to everything on the node, as if the machine had stopped; its disk keeps what"
+                    + " was written. Its replicas must run elsewhere a few seconds later, and nothing"
+                    + " may run twice when it returns.",
+                ProcessFaults::crash,
+                FaultRequirement.PROCESS)
+            .leaving(),
         Fault.of(
-            "pause",
-            "The daemon and all its tasks are frozen",
-            "SIGSTOP to everything on the node, as a suspended virtual machine. A leader that wakes"
-                + " up must not answer from the past; a worker that was given up ends what runs"
-                + " elsewhere by now.",
-            ProcessFaults::pause,
-            FaultRequirement.PROCESS),
+                "pause",
+                "The daemon and all its tasks are frozen",
+                "SIGSTOP to everything on the node, as a suspended virtual machine. A leader that wakes"
+                    + " up must not answer from the past; a worker that was given up ends what runs"
+                    + " elsewhere by now.",
+                ProcessFaults::pause,
+                FaultRequirement.PROCESS)
+            .leaving(),
         new Fault(
             "proxy.kill",
             "The node's HTTP proxy is killed",
@@ -52,15 +57,17 @@ final class ProcessFaults {
             "SIGKILL to the processes of one task. It must be replaced by its restart policy.",
             List.of(FaultRequirement.PROCESS),
             false,
-            List.of(),
-            target -> onTasks(target, "KILL")),
-        Fault.of(
+            List.of(task("any task of the node")),
+            ProcessFaults::killTask),
+        new Fault(
             "task.hang",
             "The tasks of the node hang",
             "SIGSTOP to the processes of the tasks, while the daemon goes on. Only a health check"
                 + " notices that.",
-            target -> onTasks(target, "STOP"),
-            FaultRequirement.PROCESS));
+            List.of(FaultRequirement.PROCESS),
+            true,
+            List.of(task("all tasks of the node")),
+            ProcessFaults::hangTasks));
   }
 
   private static Injection kill(FaultTarget target) throws IOException {
@@ -92,18 +99,37 @@ final class ProcessFaults {
     return deadman::fire;
   }
 
-  private static Injection onTasks(FaultTarget target, String signal) throws IOException {
-    var processes = target.host().taskProcesses();
-    if (processes.isEmpty()) {
-      throw new NoTargetException("no task runs on " + target.host().name());
-    }
-    var chosen =
-        signal.equals("KILL")
-            ? List.of(processes.get(target.random().nextInt(processes.size())))
-            : processes;
-    var deadman = target.arm(signal.equals("STOP") ? List.of(signal("CONT", chosen)) : List.of());
-    DevNode.signal(signal, chosen);
+  private static Injection killTask(FaultTarget target) throws IOException {
+    var tasks = tasks(target);
+    var deadman = target.arm(List.of());
+    DevNode.signal("KILL", tasks.get(target.random().nextInt(tasks.size())));
     return deadman::fire;
+  }
+
+  private static Injection hangTasks(FaultTarget target) throws IOException {
+    var processes = tasks(target).stream().flatMap(List::stream).toList();
+    var deadman = target.arm(List.of(signal("CONT", processes)));
+    DevNode.signal("STOP", processes);
+    return deadman::fire;
+  }
+
+  /// The processes of the task that the option names, or else those of each task.
+  private static List<List<Long>> tasks(FaultTarget target) throws IOException {
+    var id = target.options().getOrDefault("task", "");
+    var tasks =
+        target.host().tasks().entrySet().stream()
+            .filter(task -> task.getKey().startsWith(id))
+            .map(Map.Entry::getValue)
+            .toList();
+    if (tasks.isEmpty()) {
+      throw new NoTargetException(
+          "no task %sruns on %s".formatted(id.isEmpty() ? "" : id + " ", target.host().name()));
+    }
+    return tasks;
+  }
+
+  private static Option task(String otherwise) {
+    return new Option("task", "", "([a-z0-9]{12,64})?", "a task's id; without it, " + otherwise);
   }
 
   private static List<String> signal(String signal, List<Long> processes) {

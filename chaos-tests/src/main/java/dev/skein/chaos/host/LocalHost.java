@@ -119,8 +119,10 @@ public final class LocalHost implements FaultableHost {
   }
 
   @Override
-  public List<Long> taskProcesses() throws IOException {
-    return TaskProcesses.of(data, task);
+  public Map<String, List<Long>> tasks() throws IOException {
+    var tasks = TaskProcesses.byTask(data);
+    tasks.remove(task);
+    return tasks;
   }
 
   @Override

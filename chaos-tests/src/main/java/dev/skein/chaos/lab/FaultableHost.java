@@ -33,7 +33,12 @@ public interface FaultableHost extends ChaosNode {
   }
 
   /// The processes of the node's tasks.
-  List<Long> taskProcesses() throws IOException;
+  default List<Long> taskProcesses() throws IOException {
+    return tasks().values().stream().flatMap(List::stream).toList();
+  }
+
+  /// The processes of each running task, ordered by the task's id.
+  Map<String, List<Long>> tasks() throws IOException;
 
   /// The processes of the node's HTTP proxy.
   List<Long> proxyProcesses() throws IOException;

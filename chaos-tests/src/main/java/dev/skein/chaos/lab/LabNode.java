@@ -18,6 +18,7 @@ import java.nio.file.DirectoryIteratorException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.Predicate;
 
@@ -114,8 +115,8 @@ public final class LabNode implements FaultableHost {
   }
 
   @Override
-  public List<Long> taskProcesses() throws IOException {
-    return TaskProcesses.of(node.data());
+  public Map<String, List<Long>> tasks() throws IOException {
+    return TaskProcesses.byTask(node.data());
   }
 
   @Override

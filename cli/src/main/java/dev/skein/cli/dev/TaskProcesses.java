@@ -10,50 +10,59 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
-import java.util.HashSet;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
-import java.util.Set;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
 
 /// Finds the processes of a node's tasks without its daemon. Each task has its own session, begun
-/// by a supervisor; its process id and start time are in the task's `status` file.
+/// by a supervisor; its process id and start time are in the task's `status` file. Processes that
+/// begin further sessions, as PostgreSQL's do, are found by the task's cgroup if it has one.
 public final class TaskProcesses {
 
   private static final String STATUS = "status";
+
+  /// Finds a task's cgroup in a line of `/proc/PID/cgroup`.
+  private static final Pattern CGROUP = Pattern.compile(":(/skein/[^/]+/[^/]+)");
+
+  private final Map<Long, String> taskOfSession = new HashMap<>();
+  private final Map<String, String> taskOfCgroup = new HashMap<>();
 
   private TaskProcesses() {}
 
   /// The ids of all task processes below a daemon's data directory.
   public static List<Long> of(Path data) throws IOException {
-    return of(data, "");
+    return byTask(data).values().stream().flatMap(List::stream).toList();
   }
 
-  /// As [#of(Path)], without the processes of one task.
-  ///
-  /// @param except the id of the task to skip
-  public static List<Long> of(Path data, String except) throws IOException {
-    var sessions = new HashSet<Long>();
+  /// As [#of], ordered by the ids of their tasks. The map is the caller's own.
+  public static Map<String, List<Long>> byTask(Path data) throws IOException {
+    var found = new TaskProcesses();
     if (Files.isDirectory(data)) {
-      addSessions(data, except, sessions);
+      found.addTasks(data);
     }
-    return sessions.isEmpty() ? List.of() : inSessions(sessions);
+    return found.processes();
   }
 
   /// Reads each task's file below a path, while tasks come and go.
-  private static void addSessions(Path path, String except, Set<Long> sessions) throws IOException {
+  private void addTasks(Path path) throws IOException {
     try {
       if (!Files.readAttributes(path, BasicFileAttributes.class, NOFOLLOW_LINKS).isDirectory()) {
         if (path.endsWith(STATUS)) {
-          addSession(path, sessions);
+          addTask(path);
         }
         return;
       }
       // Containers write the files in volumes, and could name any process of the machine.
-      if (path.endsWith("volumes") || path.endsWith(except)) {
+      if (path.endsWith("volumes")) {
         return;
       }
       try (var entries = Files.newDirectoryStream(path)) {
         for (var entry : entries) {
-          addSessions(entry, except, sessions);
+          addTasks(entry);
         }
       } catch (DirectoryIteratorException e) {
         throw e.getCause();
@@ -63,27 +72,46 @@ public final class TaskProcesses {
     }
   }
 
-  private static void addSession(Path status, Set<Long> sessions) throws IOException {
+  private void addTask(Path status) throws IOException {
     var words = Files.readString(status).strip().split(" ", -1);
     if (words.length != 5 || !words[0].equals("started")) {
       return;
     }
-    addIfSame(words[1], words[2], sessions);
-    addIfSame(words[3], words[4], sessions);
+    var task = status.getName(status.getNameCount() - 2).toString();
+    addIfSame(task, words[1], words[2]);
+    addIfSame(task, words[3], words[4]);
   }
 
-  private static void addIfSame(String pid, String start, Set<Long> sessions) {
-    if (pid.matches("[0-9]{1,9}")) {
-      ProcFs.stat(Long.parseLong(pid))
-          .filter(stat -> start.equals(Long.toString(stat.startTicks())))
-          .ifPresent(stat -> sessions.add(stat.session()));
+  private void addIfSame(String task, String pid, String start) {
+    if (!pid.matches("[0-9]{1,9}")) {
+      return;
+    }
+    var process =
+        ProcFs.stat(Long.parseLong(pid))
+            .filter(stat -> start.equals(Long.toString(stat.startTicks())));
+    if (process.isPresent()) {
+      taskOfSession.put(process.get().session(), task);
+      cgroup(process.get())
+          .filter(cgroup -> cgroup.endsWith("/" + task))
+          .ifPresent(cgroup -> taskOfCgroup.put(cgroup, task));
     }
   }
 
-  private static List<Long> inSessions(Set<Long> sessions) throws IOException {
-    return ProcFs.processes().stream()
-        .filter(stat -> sessions.contains(stat.session()))
-        .map(ProcessStat::pid)
-        .toList();
+  private static Optional<String> cgroup(ProcessStat process) {
+    return ProcFs.table(process.pid() + "/cgroup").stream()
+        .flatMap(line -> CGROUP.matcher(line).results())
+        .map(match -> match.group(1))
+        .findFirst();
+  }
+
+  private Map<String, List<Long>> processes() throws IOException {
+    var tasks = new TreeMap<String, List<Long>>();
+    for (var process : taskOfSession.isEmpty() ? List.<ProcessStat>of() : ProcFs.processes()) {
+      Optional.ofNullable(taskOfSession.get(process.session()))
+          .or(() -> cgroup(process).map(taskOfCgroup::get))
+          .ifPresent(
+              task -> tasks.computeIfAbsent(task, _ -> new ArrayList<>()).add(process.pid()));
+    }
+    return tasks;
   }
 }

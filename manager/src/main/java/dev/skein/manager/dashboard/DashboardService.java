@@ -10,6 +10,7 @@ import dev.skein.manager.query.EventLog;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
+import dev.skein.manager.stack.weakpoint.WeakPoints;
 import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.DrainPreview;
 import dev.skein.proto.v1.LastKnown;
@@ -27,6 +28,7 @@ import dev.skein.proto.v1.TaskRows;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.ViewQuery;
 import dev.skein.proto.v1.ViewsGrpc;
+import dev.skein.proto.v1.WeakPointList;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.ratis.PeerStatus;
 import io.grpc.stub.StreamObserver;
@@ -94,6 +96,11 @@ public final class DashboardService extends ViewsGrpc.ViewsImplBase {
   @Override
   public void getStack(ViewQuery query, StreamObserver<StackView> observer) {
     answer(observer, context -> new StackSummaries(context).get(query, timeline));
+  }
+
+  @Override
+  public void listWeakPoints(ViewQuery query, StreamObserver<WeakPointList> observer) {
+    answer(observer, context -> WeakPoints.list(context.scope, query.getRef(), context.now));
   }
 
   @Override

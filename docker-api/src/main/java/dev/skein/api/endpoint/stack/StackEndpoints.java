@@ -10,6 +10,7 @@ import dev.skein.api.endpoint.image.PlaceholderImage;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
+import dev.skein.api.operation.ReplyFormat;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
@@ -25,6 +26,9 @@ import dev.skein.proto.v1.StackRequest;
 import dev.skein.proto.v1.StackStatus;
 import dev.skein.proto.v1.StopStartRequest;
 import dev.skein.proto.v1.StopStartResponse;
+import dev.skein.proto.v1.ViewQuery;
+import dev.skein.proto.v1.ViewsGrpc;
+import dev.skein.proto.v1.WeakPoint;
 import io.grpc.StatusException;
 import java.util.List;
 import java.util.stream.Stream;
@@ -32,7 +36,21 @@ import java.util.stream.Stream;
 /// `/skein/v1/stacks`: stacks with their revisions.
 public record StackEndpoints(ControlClient control) {
   public List<Operation<?, ?>> operations() {
-    return Stream.of(ofRevisions(), ofEdits(), ofTasks()).flatMap(List::stream).toList();
+    return Stream.of(ofRevisions(), ofEdits(), ofTasks(), ofWeakPoints())
+        .flatMap(List::stream)
+        .toList();
+  }
+
+  private List<Operation<?, ?>> ofWeakPoints() {
+    return Operation.needNewLeader(
+        "can't list weak points: update skein on all managers",
+        operation("GET /skein/v1/stacks/{name}/weak-points", "stack.weak-points", VIEW)
+            .answers(ReplyFormat.list(WeakPoint.class), this::weakPoints));
+  }
+
+  private List<WeakPoint> weakPoints(ApiRequest<?> request) throws StatusException {
+    var query = ViewQuery.newBuilder().setRef(request.parameter("name")).build();
+    return control.call(ViewsGrpc::newBlockingV2Stub).listWeakPoints(query).getWeakPointsList();
   }
 
   private List<Operation<?, ?>> ofEdits() {

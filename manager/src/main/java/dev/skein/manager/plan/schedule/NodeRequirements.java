@@ -183,6 +183,12 @@ public record NodeRequirements(
     return platformFits(node) ? null : NodeFilter.PLATFORM;
   }
 
+  /// Whether the node has the generic resources of one task, whatever its tasks hold now.
+  public boolean hasGenericResources(Node node) {
+    return new GenericResourceUse().shortOf(node.getDescription().getResources(), reservations)
+        == null;
+  }
+
   /// Why the node can't give a virtual machine its hardware; null if it can.
   @Nullable String hardwareLack(Node node) {
     if (hardware == null) {

@@ -64,7 +64,8 @@ public final class StandbyRules {
     }
   }
 
-  private static @Nullable String obstacle(ServiceSpec spec) {
+  /// Says why the service can't have a standby, or returns null if it can.
+  public static @Nullable String obstacle(ServiceSpec spec) {
     var mode = Mode.of(spec);
     var mounts = spec.getTaskTemplate().getContainerSpec().getMountsList();
     var volumes = VolumeLocator.volumesOf(spec.getTaskTemplate());

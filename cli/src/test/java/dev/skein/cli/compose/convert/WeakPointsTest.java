@@ -1,0 +1,317 @@
+package dev.skein.cli.compose.convert;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.google.gson.Gson;
+import dev.skein.common.text.LetterCase;
+import dev.skein.common.time.Times;
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.weakpoint.WeakPoints;
+import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.AlertChannel;
+import dev.skein.proto.v1.AlertFormat;
+import dev.skein.proto.v1.HealthState;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Repository;
+import dev.skein.proto.v1.RestartCondition;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.WeakPoint;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.Kinds;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.snakeyaml.engine.v2.api.Load;
+import org.snakeyaml.engine.v2.api.LoadSettings;
+
+/// Compose files through the real reader, admission and planners, and the weak points that result.
+class WeakPointsTest {
+  private static final Pattern STEP = Pattern.compile("\"([^\"]+)\"|[^.\"]+");
+  private static final String CHECKED = "image: a, healthcheck: {test: [CMD, ok]}";
+
+  @TempDir Path directory;
+  private PlannedCluster cluster = new PlannedCluster("m1", "m2", "m3");
+
+  @Test
+  void theLinesRemoveEveryWeakPointOfAFragileStack() throws Exception {
+    addChannel(AlertFormat.ALERT_FORMAT_JSON);
+    addRepository();
+    var file =
+        """
+        services:
+          web: {image: a, ports: ["8080:80"]}
+          api.v1:
+            image: a
+            restart: "no"
+            healthcheck: {disable: true}
+            x-skein: {routes: ["a.test:81"], autoscale: {max: 1, target_cpu: 50%}}
+          db:
+            image: a
+            ports: ["5432:5432"]
+            restart: on-failure:3
+            volumes: [data:/data]
+            deploy: {placement: {constraints: [node.role==manager, node.hostname==m2]}}
+          queue:
+            image: a
+            ports: ["5672:5672"]
+            restart: "no"
+            volumes: [jobs:/jobs]
+            x-skein: {standby: true}
+        volumes: {data: {}, jobs: {}}
+        """;
+    deploy(file);
+    completeStandbys();
+    assertThat(kinds())
+        .containsExactly(
+            "no-standby db",
+            "no-failover queue",
+            "no-backup db",
+            "no-backup queue",
+            "no-restart api-v1",
+            "no-restart db",
+            "no-restart queue",
+            "pinned db",
+            "one-replica api-v1",
+            "one-replica web",
+            "no-health-check api-v1",
+            "no-health-check db",
+            "no-health-check queue",
+            "no-health-check web",
+            "restart-delay db");
+    assertThat(point("no-standby db").getNodesList()).containsExactly("m2");
+    assertThat(point("no-standby db").getAdvice()).contains("loses the writes", "every 30s");
+    var lines = points().stream().flatMap(each -> each.getComposeList().stream()).toList();
+    assertThat(lines)
+        .contains(
+            "services.web.deploy.replicas: 2",
+            "services.\"api.v1\".x-skein.autoscale.min: 2",
+            "services.db.deploy.placement.constraints: [\"node.role==manager\"]");
+
+    deploy(applied(file, lines));
+    assertThat(kinds()).containsExactly("no-standby db");
+    assertThat(point("no-standby db").getAdvice()).contains("no complete copy yet");
+    completeStandbys();
+    assertThat(kinds()).isEmpty();
+    assertThat(service("db").getSpec().getTaskTemplate().getRestartPolicy().getCondition())
+        .isEqualTo(RestartCondition.RESTART_CONDITION_ON_FAILURE);
+  }
+
+  @Test
+  void jobsAndServicesThatNeedNotRunHaveNone() throws Exception {
+    addChannel(AlertFormat.ALERT_FORMAT_JSON);
+    deploy(
+        """
+        services:
+          nightly: {image: a, volumes: [data:/data], x-skein: {schedule: "@daily"}}
+          unused: {image: a, deploy: {replicas: 0}}
+          setup: {image: a, restart: "no"}
+          agent: {%1$s, volumes: [/srv:/srv], deploy: {mode: global}}
+          lazy: {%1$s, ports: ["80:80"], x-skein: {autoscale: {min: 0, max: 3, target_rps: 5}}}
+        volumes: {data: {}}
+        """
+            .formatted(CHECKED));
+    assertThat(kinds()).isNotEmpty().allMatch(each -> each.endsWith(" setup"));
+    var done = task("setup").getStatus().toBuilder().setState(TaskState.TASK_STATE_COMPLETE);
+    cluster.change(ChangeSets.status(task("setup"), done.build()));
+    assertThat(kinds()).isEmpty();
+  }
+
+  @Test
+  void aServiceThatDependsOnItsHostIsPinnedAndNotDoubled() throws Exception {
+    addChannel(AlertFormat.ALERT_FORMAT_JSON);
+    cluster.edit(
+        "m3",
+        node ->
+            node.getDescriptionBuilder()
+                .getResourcesBuilder()
+                .addGenericResourcesBuilder()
+                .getDiscreteResourceSpecBuilder()
+                .setKind("gpu")
+                .setValue(2));
+    deploy(
+        """
+        services:
+          files: {%1$s, volumes: [/srv/files:/files]}
+          radio: {%1$s, devices: [/dev/ttyUSB0]}
+          edge: {%1$s, ports: [{target: 80, published: 80, mode: host}]}
+          share: {%1$s, volumes: [/mnt/nas:/nas], x-skein: {volume_roaming: true}}
+          model:
+            {%1$s, deploy: {replicas: 2, resources: {reservations: {generic_resources:
+              [{discrete_resource_spec: {kind: gpu, value: 1}}]}}}}
+        """
+            .formatted(CHECKED));
+    assertThat(kinds())
+        .containsExactly(
+            "pinned edge",
+            "pinned files",
+            "pinned model",
+            "pinned radio",
+            "one-replica edge",
+            "one-replica share",
+            "restart-delay files",
+            "restart-delay radio");
+    assertThat(point("pinned model").getNodesList()).containsExactly("m3");
+    assertThat(point("pinned files").getNodesList()).containsExactly(task("files").getNodeId());
+  }
+
+  @Test
+  void servicesThatShareAVolumeShareItsStandby() throws Exception {
+    addChannel(AlertFormat.ALERT_FORMAT_JSON);
+    var file =
+        """
+        services:
+          writer: {%1$s, volumes: [site:/site], deploy: {restart_policy: {delay: 1s}}}
+          reader: {%1$s, volumes: ["site:/site:ro"], deploy: {replicas: 2}}
+        volumes: {site: {}}
+        """
+            .formatted(CHECKED);
+    deploy(file);
+    assertThat(kinds())
+        .containsExactly("no-standby reader", "no-standby writer", "no-backup writer");
+    // Without a repository, a deployment with a schedule would be refused.
+    assertThat(point("no-backup writer").getComposeList()).isEmpty();
+    assertThat(point("no-backup writer").getAdvice()).contains("skein volume repository add");
+    deploy(applied(file, point("no-standby writer").getComposeList()));
+    completeStandbys();
+    assertThat(kinds()).containsExactly("no-backup writer");
+  }
+
+  @Test
+  void replicasOnOneNodeAndTheClustersOwnPointsFollowTheState() throws Exception {
+    cluster = new PlannedCluster("m1");
+    addChannel(AlertFormat.ALERT_FORMAT_HEARTBEAT);
+    deploy("services: {web: {%s, deploy: {replicas: 2}}}".formatted(CHECKED));
+    assertThat(kinds()).containsExactly("one-node web", "one-manager", "no-alerts");
+    assertThat(point("one-node web").getAdvice()).startsWith("Add a node");
+    cluster.join("m2");
+    assertThat(point("one-node web").getAdvice()).startsWith("Run \"skein service rebalance");
+    assertThat(point("one-manager").getNodesList()).containsExactly("m1", "m2");
+    cluster.join("m3");
+    addChannel(AlertFormat.ALERT_FORMAT_JSON);
+    assertThat(kinds()).containsExactly("one-node web");
+    cluster.edit("m3", node -> node.getStatusBuilder().setState(NodeState.NODE_STATE_DOWN));
+    assertThat(point("one-manager").getAdvice()).startsWith("Bring back");
+  }
+
+  @Test
+  void aTaskShowsWhetherItsImageHasAHealthCheck() throws Exception {
+    deploy(
+        """
+        services:
+          web: {image: a}
+          waiting: {image: a, deploy: {placement: {constraints: [node.hostname==gone]}}}
+        """);
+    assertThat(point("no-health-check waiting").getText()).contains("unless its image");
+    assertThat(point("no-health-check web").getText()).doesNotContain("unless its image");
+    var healthy = task("web").getStatus().toBuilder();
+    healthy.getHealthBuilder().setStatus(HealthState.HEALTH_STATE_HEALTHY);
+    cluster.change(ChangeSets.status(task("web"), healthy.build()));
+    assertThat(kinds()).doesNotContain("no-health-check web");
+  }
+
+  @Test
+  void aLabelIsEnoughForAStack() throws Exception {
+    var file = "services: {db: {%s, volumes: [data:/data]}}\nvolumes: {data: {}}";
+    var spec = Converted.of(directory, file.formatted(CHECKED)).spec("db").toBuilder();
+    spec.getTaskTemplateBuilder().clearNetworks();
+    var service = Service.newBuilder().setId("db").setSpec(spec).setSpecVersion(1);
+    cluster.change(ChangeSets.create(service.build()));
+    assertThat(point("no-standby db").getAdvice()).contains("Docker's client drops x-skein");
+    assertThatThrownBy(() -> WeakPoints.list(ReadScope.all(cluster.state()), "sho", cluster.now()))
+        .hasMessageContaining("stack sho not found");
+  }
+
+  private void deploy(String file) throws IOException, Rejection {
+    cluster.deploy(Converted.of(directory, file));
+  }
+
+  private List<WeakPoint> points() throws Rejection {
+    return WeakPoints.list(ReadScope.all(cluster.state()), "shop", cluster.now())
+        .getWeakPointsList();
+  }
+
+  private List<String> kinds() throws Rejection {
+    return points().stream().map(WeakPointsTest::title).toList();
+  }
+
+  private WeakPoint point(String title) throws Rejection {
+    assertThat(kinds()).containsOnlyOnce(title);
+    return points().get(kinds().indexOf(title));
+  }
+
+  private static String title(WeakPoint point) {
+    var kind = point.getKind().name().replace("WEAK_POINT_KIND_", "").replace('_', '-');
+    return (LetterCase.lower(kind) + " " + point.getService().replace("shop_", "")).strip();
+  }
+
+  private Service service(String name) {
+    return Objects.requireNonNull(cluster.state().serviceByName("shop_" + name));
+  }
+
+  private Task task(String service) {
+    return cluster.state().tasksOfService(service(service).getId()).stream()
+        .filter(TaskStates::isLive)
+        .findFirst()
+        .orElseThrow();
+  }
+
+  private void addChannel(AlertFormat format) {
+    var channel = AlertChannel.newBuilder().setId(format.name());
+    channel.getSpecBuilder().setName("c" + format.getNumber()).setFormat(format);
+    cluster.change(ChangeSets.create(Kinds.ALERT_CHANNEL, channel.build()));
+  }
+
+  private void addRepository() {
+    var repository = Repository.newBuilder().setId("r");
+    repository.getSpecBuilder().setName("vault");
+    cluster.change(ChangeSets.create(Kinds.REPOSITORY, repository.build()));
+  }
+
+  /// Reports a first round of each standby that the planners have begun.
+  private void completeStandbys() {
+    assertThat(VolumeStandbys.all(cluster.state())).isNotEmpty();
+    for (var standby : VolumeStandbys.all(cluster.state())) {
+      var copied = standby.toBuilder();
+      copied.getRoundBuilder().setNumber(1).setInstant(Times.timestamp(cluster.now()));
+      cluster.change(ChangeSets.update(Kinds.VOLUME_JOB, copied.build()));
+    }
+  }
+
+  /// Puts each line's value at its path, without any knowledge of Compose.
+  private static String applied(String file, List<String> lines) {
+    var yaml = new Load(LoadSettings.builder().build());
+    var root = mapping(yaml.loadFromString(file));
+    for (var line : lines) {
+      var colon = line.indexOf(": ");
+      var path =
+          STEP.matcher(line.substring(0, colon))
+              .results()
+              .map(step -> Objects.requireNonNullElse(step.group(1), step.group()))
+              .toList();
+      var parent = root;
+      for (var key : path.subList(0, path.size() - 1)) {
+        parent = mapping(parent.computeIfAbsent(key, _ -> new LinkedHashMap<String, Object>()));
+      }
+      parent.put(path.getLast(), yaml.loadFromString(line.substring(colon + 2)));
+    }
+    var text = new StringBuilder();
+    root.forEach((key, value) -> text.append(key + ": " + new Gson().toJson(value) + "\n"));
+    return text.toString();
+  }
+
+  @SuppressWarnings("unchecked") // The keys of a Compose file are texts.
+  private static Map<String, Object> mapping(Object value) {
+    return (Map<String, Object>) value;
+  }
+}

@@ -11,7 +11,7 @@ import java.util.jar.Manifest;
 
 /// Packs the agent into a jar for daemons. The jar has only these few classes, however this program
 /// itself is packaged.
-final class AgentJar {
+public final class AgentJar {
   private static final List<Class<?>> CLASSES =
       List.of(
           SabotageAgent.class,
@@ -25,12 +25,17 @@ final class AgentJar {
 
   /// Writes the jar.
   static void write(Path file) throws IOException {
+    write(file, CLASSES);
+  }
+
+  /// Writes a jar with these classes, the first of which is the agent.
+  public static void write(Path file, List<Class<?>> classes) throws IOException {
     var manifest = new Manifest();
     var attributes = manifest.getMainAttributes();
     attributes.put(Attributes.Name.MANIFEST_VERSION, "1.0");
-    attributes.putValue("Premain-Class", SabotageAgent.class.getName());
+    attributes.putValue("Premain-Class", classes.getFirst().getName());
     try (var jar = new JarOutputStream(Files.newOutputStream(file), manifest)) {
-      for (var type : CLASSES) {
+      for (var type : classes) {
         jar.putNextEntry(new JarEntry(type.getName().replace('.', '/') + ".class"));
         jar.write(SabotageAgent.bytes(type.getName(), AgentJar.class.getClassLoader()));
         jar.closeEntry();

@@ -1,0 +1,129 @@
+package dev.skein.chaos.month;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import dev.skein.chaos.lab.Lab;
+import dev.skein.chaos.month.DayRecord.Cost;
+import dev.skein.chaos.probe.AppProbe;
+import dev.skein.chaos.probe.Ledger;
+import dev.skein.chaos.probe.Reply;
+import dev.skein.chaos.probe.UrlProbe;
+import dev.skein.chaos.probe.Visit;
+import dev.skein.chaos.probe.VisitorStream;
+import dev.skein.chaos.probe.Visitors;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Base64;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+
+/// The outside world of a month: visitors of both sites, writers of rows, and strangers without a
+/// password. Times are those of the monotonic clock. Thread-safe.
+final class MonthClients implements AutoCloseable {
+  private static final long SECOND_NANOS = Duration.ofSeconds(1).toNanos();
+
+  /// For how long all visitors must have had answers, for a recovery to count.
+  private static final long STEADY_NANOS = 2 * SECOND_NANOS;
+
+  private final Visitors readers;
+  private final Visitors writers;
+  // Strangers avoid no node: a guard is most likely to be missing while a node starts.
+  private final Visitors strangers;
+  private final Map<Check, VisitorStream> streams = new EnumMap<>(Check.class);
+  private final VisitorStream intrusions;
+  private final Ledger ledger;
+
+  MonthClients(Lab lab) throws IOException {
+    readers = new Visitors(lab, Visitors.RATE_DEFAULT, System::nanoTime);
+    writers = new Visitors(lab, MonthJudge.ROWS_PER_SECOND, System::nanoTime);
+    strangers = new Visitors(lab, Visitors.RATE_DEFAULT, System::nanoTime);
+    avoid(MonthCluster.SPARE);
+    var write = url(Check.DATABASE, "/cgi-bin/sql?" + AppProbe.NUMBER).expecting(200, "");
+    var list = url(Check.DATABASE, "/cgi-bin/sql?list").expecting(200, "");
+    ledger = Ledger.start(writers, new Ledger.Requests(write, list));
+    streams.put(Check.DATABASE, writers.streams().getFirst());
+    var guarded = url(Check.WEB, "/").expecting(200, "guarded");
+    var login = "Basic " + Base64.getEncoder().encodeToString(MonthStack.LOGIN.getBytes(UTF_8));
+    streams.put(Check.WEB, readers.add(guarded.withHeader("Authorization", login)));
+    streams.put(Check.SLOW, readers.add(url(Check.SLOW, "/").expecting(200, "started")));
+    intrusions = strangers.add(guarded);
+  }
+
+  private static UrlProbe url(Check service, String path) {
+    return UrlProbe.of("http://" + MonthStack.host(service) + path);
+  }
+
+  /// Sends nobody through a node, as a load balancer would. Each call needs one [#readmit].
+  void avoid(String node) {
+    List.of(readers, writers).forEach(visitors -> visitors.avoid(node));
+  }
+
+  /// Uses a node again once it answers.
+  void readmit(String node) {
+    List.of(readers, writers).forEach(visitors -> visitors.readmit(node));
+  }
+
+  /// What keeps the services from having answered steadily after a time; empty if nothing does.
+  String trouble(long afterNanos) {
+    var since = System.nanoTime() - STEADY_NANOS;
+    if (since < afterNanos) {
+      return "it is too early to tell";
+    }
+    if (readers.awaitsNode() || writers.awaitsNode()) {
+      return "a node that has returned does not answer";
+    }
+    return Stream.of(readers.trouble(since), writers.trouble(since))
+        .filter(trouble -> !trouble.isEmpty())
+        .findFirst()
+        .orElse("");
+  }
+
+  /// The services whose visitors fail now.
+  List<Check> failing() {
+    var since = System.nanoTime() - STEADY_NANOS;
+    return streams.entrySet().stream()
+        .filter(stream -> !stream.getValue().trouble(since).isEmpty())
+        .map(Map.Entry::getKey)
+        .toList();
+  }
+
+  /// What each service's visitors saw in a period.
+  Map<Check, Cost> costs(long fromNanos, long untilNanos) {
+    var costs = new EnumMap<Check, Cost>(Check.class);
+    streams.forEach(
+        (service, stream) -> {
+          var outage = stream.between(fromNanos, untilNanos);
+          var errors = secondsWithErrors(stream.since(fromNanos), fromNanos, untilNanos);
+          costs.put(service, new Cost(outage.total().toMillis() / 1e3, errors, outage.failed()));
+        });
+    return costs;
+  }
+
+  /// An outage needs all visitors to fail. This also counts a fault that only some of them meet.
+  static long secondsWithErrors(List<Visit> visits, long fromNanos, long untilNanos) {
+    return visits.stream()
+        .filter(visit -> visit.beginNanos() >= fromNanos && visit.beginNanos() < untilNanos)
+        .filter(visit -> visit.failed() || visit.endNanos() - visit.beginNanos() > SECOND_NANOS)
+        .map(visit -> (visit.beginNanos() - fromNanos) / SECOND_NANOS)
+        .distinct()
+        .count();
+  }
+
+  /// The number of strangers who got the guarded page in a period.
+  long strangers(long fromNanos, long untilNanos) {
+    return intrusions.since(fromNanos).stream()
+        .filter(visit -> visit.endNanos() < untilNanos && visit.kind() == Reply.Kind.GOOD)
+        .count();
+  }
+
+  Ledger ledger() {
+    return ledger;
+  }
+
+  @Override
+  public void close() {
+    List.of(readers, writers, strangers).forEach(Visitors::close);
+  }
+}

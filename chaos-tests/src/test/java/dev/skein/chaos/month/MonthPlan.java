@@ -88,6 +88,7 @@ public record MonthPlan(long seed, List<Day> days) {
     // numbers are alike for small seeds, so the seed is spread first.
     var random = new Random(seed * 0x9E3779B97F4A7C15L);
     var kinds = new ArrayList<>(List.of(EventKind.values()));
+    kinds.add(NODE_DEATH);
     while (kinds.size() < DAYS) {
       kinds.add(draw(COMMON, random));
     }
@@ -98,13 +99,16 @@ public record MonthPlan(long seed, List<Day> days) {
     }
     var days = new ArrayList<Day>();
     for (var kind : kinds) {
-      days.add(new Day(days.size() + 1, events(kind, random)));
+      // Every month has the death of the database's node, and at least one death that is drawn.
+      var killsOwner = days.size() == kinds.indexOf(NODE_DEATH);
+      var subject = killsOwner ? Subject.DATABASE : draw(kind.subjects(), random);
+      days.add(new Day(days.size() + 1, events(kind, subject, random)));
     }
     return new MonthPlan(seed, List.copyOf(days));
   }
 
-  private static List<Event> events(EventKind kind, Random random) {
-    var first = event(kind, draw(kind.subjects(), random), random);
+  private static List<Event> events(EventKind kind, Subject subject, Random random) {
+    var first = event(kind, subject, random);
     if (WITH_DEPLOYMENT.contains(kind)) {
       return List.of(first, event(DEPLOY, Subject.WEB, random));
     }

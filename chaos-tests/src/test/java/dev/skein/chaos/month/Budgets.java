@@ -11,7 +11,7 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 
 /// What each kind of event may cost, as the manual's table says.
-record Budgets(Map<EventKind, Budget> byKind) {
+public record Budgets(Map<EventKind, Budget> byKind) {
 
   /// The manual's page, from the top of the checkout.
   static final String PAGE = "docs/reference/failures.md";
@@ -21,7 +21,7 @@ record Budgets(Map<EventKind, Budget> byKind) {
 
   /// @param seconds the time without an answer for each of [Check#SERVICES]
   /// @param lostSeconds the seconds of writes that may be lost if the event hits the volume's owner
-  record Budget(Map<Check, Integer> seconds, int lostSeconds) {
+  public record Budget(Map<Check, Integer> seconds, int lostSeconds) {
 
     int seconds(Check service) {
       return seconds.getOrDefault(service, 0);
@@ -38,7 +38,7 @@ record Budgets(Map<EventKind, Budget> byKind) {
     }
   }
 
-  static Budgets read(Path top) throws IOException {
+  public static Budgets read(Path top) throws IOException {
     return parse(Files.readAllLines(top.resolve(PAGE)));
   }
 
@@ -91,7 +91,7 @@ record Budgets(Map<EventKind, Budget> byKind) {
   }
 
   /// Events that overlap may cost as much as the dearest of them.
-  Budget of(Day day) {
+  public Budget of(Day day) {
     var seconds = new EnumMap<Check, Integer>(Check.class);
     var lost = 0;
     for (var kind : day.kinds()) {

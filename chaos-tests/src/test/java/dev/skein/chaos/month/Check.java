@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Locale;
 
 /// What the month judges.
-enum Check {
+public enum Check {
   /// The web service gave no answer for longer than the budget.
   WEB,
   /// The slow starter gave no answer for longer than the budget.
@@ -46,12 +46,12 @@ enum Check {
   BACKUP;
 
   /// The checks of the three services' outages, which also stand for those services.
-  static final List<Check> SERVICES = List.of(WEB, SLOW, DATABASE);
+  public static final List<Check> SERVICES = List.of(WEB, SLOW, DATABASE);
 
   /// The checks of what a node uses.
   static final List<Check> RESOURCES = List.of(MEMORY, DESCRIPTORS, THREADS, DISK);
 
-  String label() {
+  public String label() {
     return name().toLowerCase(Locale.ROOT);
   }
 

@@ -16,7 +16,7 @@ import java.util.Set;
 /// @param troubles why the checks [Check#CHORE] and [Check#PERSON] failed, if they did
 /// @param lacking the redundancy that was missing at the day's end: [Check#SPREAD],
 ///     [Check#MANAGERS] and [Check#STANDBY], each with a description
-record DayRecord(
+public record DayRecord(
     Day plan,
     String node,
     boolean hitOwner,
@@ -33,7 +33,7 @@ record DayRecord(
   ///
   /// @param secondsWithoutAnswer in which nobody got an answer
   /// @param secondsWithErrors in which any visitor arrived who got no answer, or got it late
-  record Cost(double secondsWithoutAnswer, long secondsWithErrors, long failedRequests) {
+  public record Cost(double secondsWithoutAnswer, long secondsWithErrors, long failedRequests) {
     static final Cost NONE = new Cost(0, 0, 0);
   }
 

@@ -6,7 +6,7 @@ import java.util.Optional;
 ///
 /// @param day the day's number; 0 for a check of the whole month
 /// @param kind of the event that began the day; empty for a check of the whole month
-record Finding(int day, Optional<EventKind> kind, Check check, String text) {
+public record Finding(int day, Optional<EventKind> kind, Check check, String text) {
 
   static Finding of(DayRecord day, Check check, String text) {
     return new Finding(day.plan().number(), Optional.of(day.plan().first().kind()), check, text);

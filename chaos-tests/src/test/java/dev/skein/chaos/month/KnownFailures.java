@@ -8,12 +8,12 @@ import java.util.List;
 import java.util.Optional;
 
 /// The checks that today's product fails.
-record KnownFailures(List<Entry> entries) {
+public record KnownFailures(List<Entry> entries) {
 
   /// The list, from the top of the checkout.
   static final String FILE = "chaos-tests/known-failures.txt";
 
-  static final KnownFailures NONE = new KnownFailures(List.of());
+  public static final KnownFailures NONE = new KnownFailures(List.of());
 
   /// @param kind empty for any kind of event, and for a check of the whole month
   /// @param issue the number of the issue that will mend it
@@ -29,7 +29,7 @@ record KnownFailures(List<Entry> entries) {
     }
   }
 
-  static KnownFailures read(Path top) throws IOException {
+  public static KnownFailures read(Path top) throws IOException {
     return parse(Files.readAllLines(top.resolve(FILE)));
   }
 
@@ -59,11 +59,11 @@ record KnownFailures(List<Entry> entries) {
     return new Entry(kind, Check.labelled(words[1]), Integer.parseInt(words[2]));
   }
 
-  boolean has(EventKind kind, Check check) {
+  public boolean has(EventKind kind, Check check) {
     return entries.stream().anyMatch(entry -> entry.covers(Optional.of(kind), check));
   }
 
-  boolean has(Finding finding) {
+  public boolean has(Finding finding) {
     return entries.stream().anyMatch(entry -> entry.covers(finding.kind(), finding.check()));
   }
 

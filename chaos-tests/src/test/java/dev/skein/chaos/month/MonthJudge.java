@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.Set;
 
 /// Judges a recorded month: pure functions.
-final class MonthJudge {
+public final class MonthJudge {
 
   /// The rate of the ledger's writes, which turns a budget's seconds into rows.
   static final int ROWS_PER_SECOND = 2;
@@ -45,7 +45,7 @@ final class MonthJudge {
   }
 
   /// All failed checks, by day, and then those of the whole month.
-  static List<Finding> judge(MonthRecord month, Budgets budgets) {
+  public static List<Finding> judge(MonthRecord month, Budgets budgets) {
     var findings = new ArrayList<Finding>();
     Set<Check> inherited = Set.of();
     for (var day : month.days()) {

@@ -10,7 +10,7 @@ import java.util.Map;
 /// @param usages measured before the first day and after each day
 /// @param jobRunsMs when the scheduled job ran
 /// @param backupsMs the times of the scheduled backups in the repository
-record MonthRecord(
+public record MonthRecord(
     long beginMs,
     long endMs,
     List<DayRecord> days,

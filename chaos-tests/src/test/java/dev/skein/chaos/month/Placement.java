@@ -25,7 +25,7 @@ import java.util.Set;
 /// @param desired the number of replicas that each of them should have
 /// @param owner the node with the database's volume; empty if there is none
 /// @param standby the node of its standby, if that is up to date
-record Placement(
+public record Placement(
     List<String> ready,
     long managers,
     List<Replica> replicas,
@@ -41,7 +41,7 @@ record Placement(
   /// Three intervals of the standby.
   private static final Duration STANDBY_AGE_MAX = Duration.ofSeconds(15);
 
-  record Replica(Check service, String node, String task) {}
+  public record Replica(Check service, String node, String task) {}
 
   static Placement of(Lab lab) throws IOException {
     var names = new HashMap<String, String>();
@@ -114,14 +114,14 @@ record Placement(
   }
 
   /// The services that run more or fewer replicas than they should.
-  List<Check> unconverged() {
+  public List<Check> unconverged() {
     return Check.SERVICES.stream()
         .filter(service -> replicas(service).size() != desired.getOrDefault(service, 0L))
         .toList();
   }
 
   /// The redundancy that is missing, with a description.
-  Map<Check, String> lacking() {
+  public Map<Check, String> lacking() {
     var lacking = new EnumMap<Check, String>(Check.class);
     var web = nodes(Check.WEB);
     var usable = ready.stream().filter(node -> !WITHOUT_WEB.contains(node)).toList();

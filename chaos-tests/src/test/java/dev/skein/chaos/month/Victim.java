@@ -8,13 +8,13 @@ import java.util.function.Predicate;
 /// The node that an event hits, with the options of its fault: a pure function of the placement.
 ///
 /// @param node empty if the event hits none
-record Victim(String node, Map<String, String> options) {
+public record Victim(String node, Map<String, String> options) {
   static final Victim NONE = new Victim("", Map.of());
 
   /// The seconds by which the victim of a power cut boots after the others.
   private static final String LATE_SECONDS = "40";
 
-  static Victim of(Event event, Placement now, String leader) {
+  public static Victim of(Event event, Placement now, String leader) {
     return switch (event.kind()) {
       case DEPLOY, ROLLBACK, EDIT, SCALE, CHECKPOINT -> NONE;
       case ADD_NODE -> new Victim(MonthCluster.SPARE, Map.of());
@@ -35,7 +35,7 @@ record Victim(String node, Map<String, String> options) {
   }
 
   /// The service that a subject names.
-  static Check service(Subject subject) {
+  public static Check service(Subject subject) {
     return Check.labelled(subject.label());
   }
 

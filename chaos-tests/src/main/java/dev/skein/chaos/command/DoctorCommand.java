@@ -80,6 +80,11 @@ final class DoctorCommand {
         line("network cuts, loss, resets", FaultRequirement.tool("nft", "--version", "nftables")));
     lines.add(line("slow networks", FaultRequirement.tool("tc", "-V", "iproute2")));
     lines.add(line("delayed packets", DelayLine.missing()));
+    lines.add(line("processor and memory pressure", FaultRequirement.missingCgroups()));
+    lines.add(
+        line(
+            "a hanging containerd",
+            FaultRequirement.tool("containerd", "--version", "containerd runc")));
     lines.add(
         line(
             "failing fsync",

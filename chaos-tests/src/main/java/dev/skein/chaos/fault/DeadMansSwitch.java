@@ -69,6 +69,11 @@ final class DeadMansSwitch {
     return new DeadMansSwitch(process);
   }
 
+  /// False once the fault has undone itself.
+  boolean isArmed() {
+    return shell.isAlive();
+  }
+
   /// Undoes the fault now, and returns when that is done.
   void fire() throws IOException {
     shell.getOutputStream().close();

@@ -5,6 +5,7 @@ import dev.skein.chaos.lab.DetachedShell;
 import dev.skein.chaos.lab.LabDisk;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.SyscallInjector;
+import dev.skein.host.process.IoRunnable;
 import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,7 +23,7 @@ final class DiskFaults {
       """
       pause=$(printf '0.%03d' "$2")
       while [ -e "$0" ]; do
-        fsfreeze -f "$1"
+        mountpoint -q "$1" && fsfreeze -f "$1"
         sleep "$pause"
         fsfreeze -u "$1"
         sleep "$pause"
@@ -44,8 +45,8 @@ final class DiskFaults {
         Fault.of(
             "disk.freeze",
             "The node's disk hangs",
-            "Each write waits until the fault ends (fsfreeze). A leader that cannot write must give"
-                + " way; nothing that it had not stored may be acknowledged.",
+            "Each write waits until the fault ends (fsfreeze), in volumes too. A leader that cannot"
+                + " write must give way; nothing that it had not stored may be acknowledged.",
             DiskFaults::freeze,
             FaultRequirement.DISK),
         new Fault(
@@ -61,7 +62,7 @@ final class DiskFaults {
                 "The node's disk fails all reads and writes",
                 "Every access gets an input/output error, fsync too (the file system is shut down). A"
                     + " manager must stop within seconds and never acknowledge what it could not store."
-                    + " What was not fsynced is lost.",
+                    + " What was not fsynced is lost, and the fault ends with a reboot.",
                 DiskFaults::fail,
                 FaultRequirement.DISK)
             .leaving(),
@@ -80,19 +81,20 @@ final class DiskFaults {
                 DiskFaults::failSync)
             .leaving(),
         Fault.of(
-                "power.cut",
-                "The node's power fails; what was not fsynced is lost",
-                "All processes die and the file system loses what it was not told to keep. After the"
-                    + " restart each acknowledged write must still be there, and the term and vote that"
-                    + " the node had given.",
-                DiskFaults::cutPower,
+                "disk.readonly",
+                "The node's disk turns read-only",
+                "The file system gives up as after an error of the device (remount,abort). Every"
+                    + " write fails, in volumes too, while reads and the processes go on. A manager"
+                    + " must stop rather than acknowledge. Only a reboot mends such a disk, so the"
+                    + " fault ends with one, and what was not fsynced is lost.",
+                DiskFaults::abort,
                 FaultRequirement.DISK)
             .leaving());
   }
 
   private static Injection fill(FaultTarget target) throws IOException {
     var node = target.node();
-    var file = node.data().resolve(FILLING);
+    var file = Machine.disk(node).resolve(FILLING);
     var undo = new ArrayList<>(List.of(List.of("rm", "-f", file.toString())));
     if (node.isRunning()) {
       undo.add(List.of("kill", "-CONT", Long.toString(node.processes().getFirst())));
@@ -128,7 +130,7 @@ final class DiskFaults {
   }
 
   private static Injection freeze(FaultTarget target) throws IOException {
-    var data = target.node().data().toString();
+    var data = Machine.disk(target.node()).toString();
     target.arm(List.of(List.of("fsfreeze", "-u", data), target.startCommand()));
     Programs.output("fsfreeze", "-f", data);
     return () -> {
@@ -139,7 +141,7 @@ final class DiskFaults {
   }
 
   private static Injection slow(FaultTarget target) throws IOException {
-    var data = target.node().data().toString();
+    var data = Machine.disk(target.node()).toString();
     var going = target.node().beside("slow");
     Files.createFile(going);
     target.arm(List.of(List.of("rm", "-f", going.toString()), target.startCommand()));
@@ -153,10 +155,24 @@ final class DiskFaults {
   }
 
   private static Injection fail(FaultTarget target) throws IOException {
-    target.arm(remount(target));
-    var processes = target.node().breakDisk();
+    var disk = Machine.disk(target.node());
+    return untilReboot(target, () -> LabDisk.fail(disk));
+  }
+
+  private static Injection abort(FaultTarget target) throws IOException {
+    var disk = Machine.disk(target.node()).toString();
+    return untilReboot(target, () -> Programs.output("mount", "-o", "remount,abort", disk));
+  }
+
+  private static Injection untilReboot(FaultTarget target, IoRunnable damage) throws IOException {
+    var machine = new Machine(target.node());
+    var deadman = target.arm(machine.bootCommands());
+    damage.run();
     return () -> {
-      target.node().powerOff(processes);
+      if (deadman.isArmed()) {
+        machine.crash(target);
+        target.node().powerOff(List.of());
+      }
       target.restart();
     };
   }
@@ -172,17 +188,5 @@ final class DiskFaults {
       Programs.succeeds(end.toArray(String[]::new));
       target.restart();
     };
-  }
-
-  private static Injection cutPower(FaultTarget target) throws IOException {
-    target.arm(remount(target));
-    target.node().cutPower();
-    return target::restart;
-  }
-
-  /// A file system that was shut down writes nothing more, so its image can be mounted a second
-  /// time.
-  private static List<List<String>> remount(FaultTarget target) throws IOException {
-    return List.of(List.of("umount", "-l", target.node().data().toString()), target.startCommand());
   }
 }

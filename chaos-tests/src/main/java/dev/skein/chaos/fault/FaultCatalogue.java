@@ -13,8 +13,11 @@ public final class FaultCatalogue {
       Stream.of(
               ProcessFaults.all(),
               NetworkFaults.all(),
+              List.of(ServicePartition.fault()),
               OverlayFaults.all(),
               DiskFaults.all(),
+              PowerFaults.all(),
+              PressureFaults.all(),
               LogFaults.all(),
               ClockFaults.all(),
               MemberFaults.all(),

@@ -117,7 +117,9 @@ public final class FaultJob {
         .forEach((option, value) -> words.addAll(List.of("--set", option + "=" + value)));
     for (var other : target.others().stream().limit(NODES_MAX).toList()) {
       var role = other.isManager() ? "manager" : "worker";
-      words.addAll(List.of("--other", String.join(",", other.name(), role, other.address())));
+      for (var address : other.addresses()) {
+        words.addAll(List.of("--other", String.join(",", other.name(), role, address)));
+      }
     }
     words.add(fault.name());
     return words;

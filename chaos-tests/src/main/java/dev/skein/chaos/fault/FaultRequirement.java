@@ -24,6 +24,10 @@ public enum FaultRequirement {
   DELAY,
   /// A disk of the node's own.
   DISK,
+  /// Cgroups of the node's own, with limits for the processor and for memory.
+  CGROUPS,
+  /// A containerd of the node's own.
+  CONTAINERD,
   /// A tool that intercepts a daemon's system calls.
   TRACER,
   /// Daemons with an adjustable clock.
@@ -46,6 +50,8 @@ public enum FaultRequirement {
       case SHAPER -> isolated.or(() -> tool("tc", "-V", "iproute2"));
       case DELAY -> isolated.or(DelayLine::missing);
       case DISK -> isolated;
+      case CGROUPS -> isolated.or(FaultRequirement::missingCgroups);
+      case CONTAINERD -> isolated.or(() -> tool("containerd", "--version", "containerd runc"));
       case TRACER -> tool("strace", "-V", "strace").or(SyscallInjector::missing);
       case CLOCK ->
           unless(
@@ -53,6 +59,11 @@ public enum FaultRequirement {
               "its daemons run on the machine's clock; start the lab with clocks, which"
                   + " needs libfaketime: apt-get install libfaketime");
     };
+  }
+
+  /// Why this machine can't limit the processor time and memory of tasks; empty if it can.
+  public static Optional<String> missingCgroups() {
+    return PressureFaults.missing();
   }
 
   private static Optional<String> unless(boolean present, String problem) {

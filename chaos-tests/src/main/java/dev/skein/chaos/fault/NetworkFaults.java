@@ -1,17 +1,16 @@
 package dev.skein.chaos.fault;
 
 import dev.skein.chaos.fault.Fault.Option;
-import dev.skein.chaos.lab.ChaosNode;
+import dev.skein.chaos.fault.PacketFilter.Direction;
 import dev.skein.chaos.lab.DelayLine;
 import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.host.process.Programs;
+import dev.skein.model.tunnel.Tunnels;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
 
 /// Networks that lose, cut or slow traffic. Except for `delay`, each fault is a packet filter table
 /// or a queue in the affected node's network namespace.
@@ -28,6 +27,13 @@ final class NetworkFaults {
           NODES,
           "the nodes that it is cut off from: all, managers, workers, or names");
 
+  /// Stays open for repairs.
+  private static final List<String> SSH = List.of("tcp dport 22", "tcp sport 22");
+
+  private static final String SCOPE =
+      " This includes the packets of its tasks, of overlay networks and of encrypted tunnels."
+          + " Clients outside the cluster, SSH and tasks in LAN networks are not affected.";
+
   private NetworkFaults() {}
 
   static List<Fault> all() {
@@ -35,55 +41,44 @@ final class NetworkFaults {
         cut(
             "partition",
             "The node is cut off from others",
-            "No packet reaches the node or leaves it. A leader so cut off must acknowledge nothing,"
-                + " and the others elect a new one; a worker keeps its tasks, which run elsewhere"
-                + " too until it hears of that.",
+            "No packet passes between the node and its peers. A leader so cut off must acknowledge"
+                + " nothing, and the others elect a new one; a worker keeps its tasks, which run"
+                + " elsewhere too until it hears of that.",
             Direction.BOTH),
         cut(
             "partition.in",
             "The node hears nothing from others, but they hear it",
-            "Packets to the node are dropped. A leader that is not heard of is replaced; one that"
-                + " hears nobody must notice that by itself.",
+            "Packets from its peers to the node are dropped. A leader that is not heard of is"
+                + " replaced; one that hears nobody must notice that by itself.",
             Direction.IN),
         cut(
             "partition.out",
             "Others hear nothing from the node, but it hears them",
-            "Packets from the node are dropped.",
+            "Packets from the node to its peers are dropped.",
             Direction.OUT),
         new Fault(
             "loss",
             "The node loses packets",
-            "Some of the packets to and from the node are dropped at random. Everything becomes"
-                + " slow; nothing may become wrong.",
+            "Some of the packets between the node and its peers are dropped at random. Everything"
+                + " becomes slow; nothing may become wrong."
+                + SCOPE,
             List.of(FaultRequirement.FILTER),
             true,
             List.of(
                 PEERS, new Option("percent", "20", PERCENT, "how many of 100 packets are lost")),
-            target ->
-                filter(
-                    target,
-                    "ip %s { "
-                        + addresses(target)
-                        + " } numgen random mod 100 < "
-                        + target.number("percent")
-                        + " drop",
-                    Direction.BOTH)),
+            NetworkFaults::lose),
         new Fault(
                 "reset",
                 "The node's connections are reset",
-                "Each TCP packet to the node is answered by a reset, as by a firewall that has lost its"
-                    + " table. Connections must be made again; calls that were under way are not given"
-                    + " twice.",
+                "Each TCP packet from a peer to the node or to a port of its containers is answered by"
+                    + " a reset, as by a firewall that has lost its table. Connections must be made again;"
+                    + " calls that were under way are not given twice. Like a firewall, the fault does"
+                    + " not see the connections within overlay networks and the kernel's mesh.",
                 List.of(FaultRequirement.FILTER),
                 true,
                 List.of(PEERS),
                 target ->
-                    filter(
-                        target,
-                        "ip %s { "
-                            + addresses(target)
-                            + " } meta l4proto tcp reject with tcp reset",
-                        Direction.IN))
+                    filter(target, Direction.IN, SSH, "meta l4proto tcp reject with tcp reset"))
             .with(NetworkFaults::effectOfCut),
         new Fault(
             "rate",
@@ -108,21 +103,15 @@ final class NetworkFaults {
             NetworkFaults::delay));
   }
 
-  private enum Direction {
-    IN,
-    OUT,
-    BOTH
-  }
-
   private static Fault cut(String name, String summary, String explanation, Direction direction) {
     return new Fault(
             name,
             summary,
-            explanation,
+            explanation + SCOPE,
             List.of(FaultRequirement.FILTER),
             true,
             List.of(PEERS),
-            target -> filter(target, "ip %s { " + addresses(target) + " } drop", direction))
+            target -> filter(target, direction, SSH, "drop"))
         .with(NetworkFaults::effectOfCut);
   }
 
@@ -133,7 +122,16 @@ final class NetworkFaults {
         : Fault.Effect.NODE_STAYS;
   }
 
-  private static String addresses(FaultTarget target) throws IOException {
+  private static Injection lose(FaultTarget target) throws IOException {
+    // A tunnel's packet has had its chance on the wire, and must not get a second one inside.
+    var exempt = new ArrayList<>(SSH);
+    exempt.add("%1$s \"" + Tunnels.LINK_PREFIX + "*\"");
+    exempt.add("%1$s \"skmesh\"");
+    var verdict = "numgen random mod 100 <= %d drop".formatted(target.number("percent") - 1);
+    return filter(target, Direction.BOTH, exempt, verdict);
+  }
+
+  private static List<String> addresses(FaultTarget target) throws IOException {
     var peers = target.text("peers");
     var named = List.of(peers.split(",", -1));
     var addresses =
@@ -143,8 +141,8 @@ final class NetworkFaults {
                     peers.equals("all")
                         || peers.equals(other.isManager() ? "managers" : "workers")
                         || named.contains(other.name()))
-            .map(ChaosNode::address)
-            .collect(Collectors.joining(", "));
+            .flatMap(other -> other.addresses().stream())
+            .toList();
     if (addresses.isEmpty()) {
       throw new NoTargetException(
           "%s has no other node that is one of \"%s\"".formatted(target.host().name(), peers));
@@ -152,41 +150,20 @@ final class NetworkFaults {
     return addresses;
   }
 
-  /// Adds a rule in a table of its own. Its `%s` becomes `saddr` or `daddr`, by direction.
-  private static Injection filter(FaultTarget target, String rule, Direction direction)
+  /// Adds a [PacketFilter] for the peers, in a table of its own.
+  private static Injection filter(
+      FaultTarget target, Direction direction, List<String> exempt, String verdict)
       throws IOException {
+    var rules = new PacketFilter(addresses(target), direction, exempt, verdict);
     var unfiltered = target.host().unfiltered(target.others());
     if (unfiltered.isPresent()) {
       throw new NoTargetException(unfiltered.get());
     }
     var table = "skein_fault_%08x".formatted(target.random().nextInt());
-    var rules = new StringBuilder("table inet " + table + " {\n");
-    if (direction != Direction.OUT) {
-      chain(rules, "input", rule.replace("%s", "saddr"));
-    }
-    if (direction != Direction.IN) {
-      chain(rules, "output", rule.replace("%s", "daddr"));
-    }
-    rules.append("}\n");
     var deadman =
         target.arm(List.of(target.host().inside("nft", "delete", "table", "inet", table)));
-    var file = target.host().beside(table + ".nft");
-    Files.writeString(file, rules);
-    try {
-      Programs.output(target.host().inside("nft", "-f", file.toString()));
-    } finally {
-      Files.delete(file);
-    }
+    Programs.run("nft", target.host().inside("nft", "-f", "-"), rules.script(table));
     return deadman::fire;
-  }
-
-  private static void chain(StringBuilder rules, String hook, String rule) {
-    rules
-        .append("  chain %1$s {\n    type filter hook %1$s priority -200;\n".formatted(hook))
-        // Leave SSH open for repairs.
-        .append("    tcp dport 22 accept\n    tcp sport 22 accept\n    ")
-        .append(rule)
-        .append("\n  }\n");
   }
 
   private static Injection rate(FaultTarget target) throws IOException {

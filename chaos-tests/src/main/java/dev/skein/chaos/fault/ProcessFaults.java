@@ -3,12 +3,16 @@ package dev.skein.chaos.fault;
 import dev.skein.chaos.fault.Fault.Option;
 import dev.skein.cli.dev.DevNode;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
 /// Daemons, machines and tasks that die or freeze.
 final class ProcessFaults {
+
+  private static final String MACHINE =
+      " On an isolated local cluster, this includes the node's containerd, and its network falls"
+          + " silent. Elsewhere it hits only the daemon, its proxy and the tasks: the node's kernel"
+          + " goes on accepting, refusing and forwarding connections.";
 
   private ProcessFaults() {}
 
@@ -26,18 +30,20 @@ final class ProcessFaults {
         Fault.of(
                 "crash",
                 "The daemon and all its tasks are killed",
-                "SIGKILL to everything on the node, as if the machine had stopped; its disk keeps what"
-                    + " was written. Its replicas must run elsewhere a few seconds later, and nothing"
-                    + " may run twice when it returns.",
+                "SIGKILL to everything on the node, as if the machine had stopped; its disk keeps"
+                    + " what was written. Its replicas must run elsewhere a few seconds later, and"
+                    + " nothing may run twice when it returns."
+                    + MACHINE,
                 ProcessFaults::crash,
                 FaultRequirement.PROCESS)
             .leaving(),
         Fault.of(
                 "pause",
                 "The daemon and all its tasks are frozen",
-                "SIGSTOP to everything on the node, as a suspended virtual machine. A leader that wakes"
-                    + " up must not answer from the past; a worker that was given up ends what runs"
-                    + " elsewhere by now.",
+                "SIGSTOP to everything on the node, as a suspended virtual machine. A leader that"
+                    + " wakes up must not answer from the past; a worker that was given up ends"
+                    + " what runs elsewhere by now."
+                    + MACHINE,
                 ProcessFaults::pause,
                 FaultRequirement.PROCESS)
             .leaving(),
@@ -54,7 +60,8 @@ final class ProcessFaults {
         new Fault(
             "task.kill",
             "A task of the node is killed",
-            "SIGKILL to the processes of one task. It must be replaced by its restart policy.",
+            "SIGKILL to all processes of one task, be it a host process, a container or a virtual"
+                + " machine. It must be replaced by its restart policy.",
             List.of(FaultRequirement.PROCESS),
             false,
             List.of(task("any task of the node")),
@@ -67,7 +74,15 @@ final class ProcessFaults {
             List.of(FaultRequirement.PROCESS),
             true,
             List.of(task("all tasks of the node")),
-            ProcessFaults::hangTasks));
+            ProcessFaults::hangTasks),
+        Fault.of(
+            "containerd.hang",
+            "The node's containerd hangs",
+            "SIGSTOP to containerd. Running containers go on, but none starts or is removed on the"
+                + " node, and no command runs in one, so health checks that are commands suffer"
+                + " too.",
+            ProcessFaults::hangContainerd,
+            FaultRequirement.CONTAINERD));
   }
 
   private static Injection kill(FaultTarget target) throws IOException {
@@ -77,16 +92,29 @@ final class ProcessFaults {
   }
 
   private static Injection crash(FaultTarget target) throws IOException {
-    target.arm(List.of(target.startCommand()));
-    target.host().crash();
+    if (Machine.isAt(target)) {
+      var machine = new Machine(target.node());
+      target.arm(machine.bootCommands());
+      machine.crash(target);
+    } else {
+      target.arm(List.of(target.startCommand()));
+      target.host().crash();
+    }
     return target::restart;
   }
 
   private static Injection pause(FaultTarget target) throws IOException {
-    var processes = target.host().processes();
-    var deadman = target.arm(List.of(signal("CONT", processes)));
-    target.host().pause();
-    return deadman::fire;
+    return Machine.isAt(target)
+        ? Machine.pause(target)
+        : Freeze.of(target, target.host()::processes, List.of());
+  }
+
+  private static Injection hangContainerd(FaultTarget target) throws IOException {
+    var machine = target.node().machine();
+    if (machine.containerd().isEmpty()) {
+      throw new NoTargetException(target.node() + " runs no containerd of its own");
+    }
+    return Freeze.of(target, machine::containerd, List.of());
   }
 
   private static Injection killProxy(FaultTarget target) throws IOException {
@@ -101,25 +129,28 @@ final class ProcessFaults {
 
   private static Injection killTask(FaultTarget target) throws IOException {
     var tasks = tasks(target);
+    var processes = tasks.get(target.random().nextInt(tasks.size())).getValue();
     var deadman = target.arm(List.of());
-    DevNode.signal("KILL", tasks.get(target.random().nextInt(tasks.size())));
+    DevNode.signal("KILL", processes);
     return deadman::fire;
   }
 
   private static Injection hangTasks(FaultTarget target) throws IOException {
-    var processes = tasks(target).stream().flatMap(List::stream).toList();
-    var deadman = target.arm(List.of(signal("CONT", processes)));
-    DevNode.signal("STOP", processes);
-    return deadman::fire;
+    var ids = tasks(target).stream().map(Map.Entry::getKey).toList();
+    Freeze.Finder processes =
+        () -> {
+          var now = target.host().tasks();
+          return ids.stream().flatMap(id -> now.getOrDefault(id, List.of()).stream()).toList();
+        };
+    return Freeze.of(target, processes, List.of());
   }
 
-  /// The processes of the task that the option names, or else those of each task.
-  private static List<List<Long>> tasks(FaultTarget target) throws IOException {
+  /// The task that the option names, or else all tasks, with their processes.
+  private static List<Map.Entry<String, List<Long>>> tasks(FaultTarget target) throws IOException {
     var id = target.options().getOrDefault("task", "");
     var tasks =
         target.host().tasks().entrySet().stream()
             .filter(task -> task.getKey().startsWith(id))
-            .map(Map.Entry::getValue)
             .toList();
     if (tasks.isEmpty()) {
       throw new NoTargetException(
@@ -130,11 +161,5 @@ final class ProcessFaults {
 
   private static Option task(String otherwise) {
     return new Option("task", "", "([a-z0-9]{12,64})?", "a task's id; without it, " + otherwise);
-  }
-
-  private static List<String> signal(String signal, List<Long> processes) {
-    var words = new ArrayList<>(List.of("kill", "-s", signal));
-    processes.forEach(pid -> words.add(Long.toString(pid)));
-    return words;
   }
 }

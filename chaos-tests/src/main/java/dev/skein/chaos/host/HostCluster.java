@@ -57,7 +57,7 @@ public record HostCluster(
           new HostNode(
               id,
               byName.getOrDefault(name, List.of()).size() > 1 ? id : name,
-              Json.text(node, "Status.Addr"),
+              addresses(node),
               isManager(node),
               forbidden(node, label, Set.copyOf(ids))));
     }
@@ -84,6 +84,12 @@ public record HostCluster(
   /// The cluster as described to a process on one of its nodes, which can't ask the managers.
   public static HostCluster told(List<? extends ChaosNode> nodes, Path directory) {
     return new HostCluster(List.of(), nodes, "chaos-", directory, "skein");
+  }
+
+  private static List<String> addresses(JsonElement node) {
+    var own = Json.text(node, "Status.Addr");
+    var data = Json.text(node, "Description.DataPathAddr");
+    return data.isEmpty() || data.equals(own) ? List.of(own) : List.of(own, data);
   }
 
   private static String hostname(JsonElement node) {

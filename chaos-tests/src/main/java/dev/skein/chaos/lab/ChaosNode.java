@@ -1,6 +1,7 @@
 package dev.skein.chaos.lab;
 
 import java.io.IOException;
+import java.util.List;
 import java.util.Optional;
 
 /// A node of a cluster in an experiment.
@@ -16,6 +17,11 @@ public interface ChaosNode {
 
   /// The node's address for other nodes.
   String address();
+
+  /// The node's address, and the one for its overlay networks if that differs.
+  default List<String> addresses() {
+    return List.of(address());
+  }
 
   /// Whether the node started as a manager.
   boolean isManager();

@@ -23,6 +23,12 @@ public final class LabDisk {
 
   private LabDisk() {}
 
+  /// Whether a disk is mounted at a directory, even one that has failed. An operation on the file
+  /// system of any other directory would hit the host's own disk.
+  public static boolean isMounted(Path directory) {
+    return Programs.succeeds("mountpoint", "-q", directory.toString());
+  }
+
   /// The used size of a file, without the zeros that were allocated ahead.
   public static long used(RandomAccessFile file) throws IOException {
     var bytes = new byte[(int) file.length()];
@@ -71,6 +77,9 @@ public final class LabDisk {
   /// Makes every read, write and fsync of the directory's ext4 file system fail with an
   /// input/output error, until it is mounted again. Data that was not fsynced is lost.
   public static void fail(Path directory) throws IOException {
+    if (!isMounted(directory)) {
+      throw new IOException(directory + " is not a disk of its own");
+    }
     var descriptor = Libc.call("open", directory, 0);
     try (var arena = Arena.ofConfined()) {
       Libc.call(

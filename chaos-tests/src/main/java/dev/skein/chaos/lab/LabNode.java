@@ -6,6 +6,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.dev.DevCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.cli.dev.NodeIsolation;
+import dev.skein.cli.dev.NodeMachine;
 import dev.skein.cli.dev.TaskProcesses;
 import dev.skein.host.process.IoRunnable;
 import dev.skein.node.directory.DaemonFiles;
@@ -177,14 +178,26 @@ public final class LabNode implements FaultableHost {
     return everyThread("stat", stat -> stat.startsWith("T", stat.lastIndexOf(')') + 2));
   }
 
-  /// The directory of the node's network namespaces; empty outside a swarm. It has the name of the
-  /// daemon's id, which may be older than the node's.
-  public Optional<Path> namespaces() throws IOException {
+  /// The daemon's id, which may be older than the node's; empty outside a swarm.
+  public Optional<String> daemonId() throws IOException {
     var files = new DaemonFiles(data());
     var record = files.readRecord();
-    return record.isEmpty()
-        ? Optional.empty()
-        : Optional.of(Underlay.NODES.resolve(files.daemonId(record.get())));
+    return record.isEmpty() ? Optional.empty() : Optional.of(files.daemonId(record.get()));
+  }
+
+  /// The directory of the node's network namespaces; empty outside a swarm.
+  public Optional<Path> namespaces() throws IOException {
+    return daemonId().map(Underlay.NODES::resolve);
+  }
+
+  /// The rest of the node's machine, if it is isolated.
+  public NodeMachine machine() {
+    return new NodeMachine(node);
+  }
+
+  /// The processes that the running daemon has started.
+  public List<Long> programs() throws IOException {
+    return node.programs();
   }
 
   /// Whether the node has its own network and disk.
@@ -206,16 +219,6 @@ public final class LabNode implements FaultableHost {
     var processes = processes();
     LabDisk.fail(node.data());
     powerOff(processes);
-  }
-
-  /// Makes the node's disk fail every read and write from now on.
-  ///
-  /// @return the processes on the node, which can't be found by its disk any more
-  public List<Long> breakDisk() throws IOException {
-    lab.note("break the disk of " + name());
-    var processes = processes();
-    LabDisk.fail(node.data());
-    return processes;
   }
 
   /// Kills everything on the node and unmounts its disk.

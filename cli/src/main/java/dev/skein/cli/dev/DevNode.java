@@ -88,7 +88,7 @@ public record DevNode(String name, String address, Path directory) {
   }
 
   /// The isolation of its cluster, which is the parent directory.
-  private NodeIsolation isolation() {
+  NodeIsolation isolation() {
     return NodeIsolation.of(directory.resolveSibling("."));
   }
 
@@ -155,6 +155,7 @@ public record DevNode(String name, String address, Path directory) {
                 .formatted(name));
       }
       NodeIsolation.mount(this);
+      new NodeMachine(this).switchOn();
       new NodeContainerd(this).start();
     }
     var command = new ArrayList<>(inside("setsid", launcher, "daemon"));
@@ -173,6 +174,11 @@ public record DevNode(String name, String address, Path directory) {
     // Not the flag: the launcher may be an earlier release's, which would refuse it.
     builder.environment().put("SKEIN_ALLOW_EMULATION", "1");
     builder.environment().putAll(ownEnvironment());
+    if (isIsolated()) {
+      builder
+          .environment()
+          .computeIfPresent("PATH", (_, path) -> new NodeMachine(this).searchPath(path));
+    }
     var process = builder.start();
     ProcessStamp.write(processFile(), process.toHandle());
     return process;
@@ -196,7 +202,8 @@ public record DevNode(String name, String address, Path directory) {
   }
 
   /// Sends a signal to the daemon, its HTTP proxy and all its tasks' processes, as if to the whole
-  /// machine. `KILL` also ends the daemon's [#programs].
+  /// machine. `KILL` also ends the daemon's [#programs]. `CONT` wakes all that a fault may have
+  /// frozen on an isolated node, and connects the node again.
   public void signalAll(String signal) throws IOException {
     var pids = new ArrayList<Long>();
     process().map(ProcessHandle::pid).ifPresent(pids::add);
@@ -204,6 +211,13 @@ public record DevNode(String name, String address, Path directory) {
     pids.addAll(TaskLeftovers.proxies(data()));
     if (signal.equals("KILL")) {
       pids.addAll(programs());
+    }
+    if (signal.equals("CONT") && isIsolated()) {
+      var machine = new NodeMachine(this);
+      machine.switchOn();
+      pids.addAll(programs());
+      pids.addAll(machine.helpers());
+      pids.addAll(machine.containerdAndShims());
     }
     signal(signal, pids);
   }

@@ -50,9 +50,14 @@ record NodeContainerd(DevNode node) {
     return Map.of(ContainerRuntimeConfig.SOCKET_VARIABLE, socket().toString());
   }
 
+  /// Whether the node has one.
+  boolean exists() {
+    return Files.exists(config());
+  }
+
   /// Starts the containerd if the node has one that does not run.
   void start() throws IOException {
-    if (!Files.exists(config()) || process().runs()) {
+    if (!exists() || process().runs()) {
       return;
     }
     Files.deleteIfExists(socket());
@@ -73,7 +78,7 @@ record NodeContainerd(DevNode node) {
 
   /// Removes the containerd, once its containers are gone.
   void remove() throws IOException {
-    if (Files.exists(config())) {
+    if (exists()) {
       process().remove();
       FileTree.delete(state());
     }

@@ -1,0 +1,138 @@
+package dev.skein.chaos.fault;
+
+import dev.skein.chaos.fault.Fault.Option;
+import dev.skein.chaos.lab.LabNode;
+import dev.skein.cli.dev.DevNode;
+import dev.skein.common.time.RealTime;
+import dev.skein.host.process.Programs;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+
+/// Machines that are switched off, and boot when the fault ends.
+@RealTime
+final class PowerFaults {
+
+  /// `TimeoutStopSec` of `skein.service`.
+  private static final Duration STOP_TIMEOUT = Duration.ofMinutes(15);
+
+  private static final Duration LOOK_AGAIN = Duration.ofMillis(200);
+
+  private static final String BOOT =
+      " Images and the containers' own files are not on the node's disk, and its kernel keeps its"
+          + " network settings and its boot id.";
+
+  private PowerFaults() {}
+
+  static List<Fault> all() {
+    return List.of(
+        Fault.of(
+                "power.cut",
+                "The node's power fails; what was not fsynced is lost",
+                "All processes die, the node's network falls silent, and the file system loses what"
+                    + " it was not told to keep. After the restart each acknowledged write must"
+                    + " still be there, and the term and vote that the node had given."
+                    + BOOT,
+                PowerFaults::cut,
+                FaultRequirement.DISK)
+            .leaving(),
+        new Fault(
+                "power.cut.all",
+                "The power of all nodes fails, and this node boots late",
+                "Every node suffers power.cut at the same moment. When the fault ends, the others"
+                    + " boot, and this node follows later. All services must return with their"
+                    + " data, and no volume should fail over to an older copy meanwhile.",
+                List.of(FaultRequirement.DISK),
+                true,
+                List.of(
+                    new Option(
+                        "late",
+                        "40",
+                        "0|[1-9][0-9]{0,3}",
+                        "seconds that it boots after the others")),
+                PowerFaults::cutAll)
+            .with(_ -> Fault.Effect.ALL_NODES_LEAVE),
+        Fault.of(
+                "shutdown",
+                "The machine shuts down in order, and boots again",
+                "As under systemd, the daemon gets SIGTERM, learns that the machine is stopping, and"
+                    + " stops its tasks within their grace periods. It has half of the time until"
+                    + " the fault undoes itself. Then all other processes end, the disk is synced,"
+                    + " and the node's network falls silent. No write may be lost."
+                    + BOOT,
+                PowerFaults::shutDown,
+                FaultRequirement.DISK)
+            .leaving());
+  }
+
+  private static Injection cut(FaultTarget target) throws IOException {
+    Machine.disk(target.node());
+    var machine = new Machine(target.node());
+    target.arm(machine.bootCommands());
+    machine.cutPower(target);
+    return target::restart;
+  }
+
+  private static Injection cutAll(FaultTarget target) throws IOException {
+    var last = target.node();
+    Machine.disk(last);
+    // A node that another fault holds down is left to that fault.
+    var others = new ArrayList<LabNode>();
+    var machines = new ArrayList<Machine>();
+    for (var node : target.lab().nodes()) {
+      if (!node.name().equals(last.name()) && node.isRunning()) {
+        others.add(node);
+        machines.add(new Machine(node));
+      }
+    }
+    machines.add(new Machine(last));
+    target.arm(machines.stream().flatMap(machine -> machine.bootCommands().stream()).toList());
+    for (var machine : machines) {
+      machine.halt();
+    }
+    for (var machine : machines) {
+      machine.cutPower(target);
+    }
+    return () -> {
+      for (var node : others) {
+        if (!node.isRunning()) {
+          node.launch();
+        }
+      }
+      // The dead-man process, or a person, may start the last node sooner.
+      var due = System.nanoTime() + Duration.ofSeconds(target.number("late")).toNanos();
+      while (System.nanoTime() - due < 0 && !last.isRunning()) {
+        LockSupport.parkNanos(LOOK_AGAIN.toNanos());
+      }
+      target.restart();
+      for (var node : others) {
+        target.lab().await(node + " answers", Duration.ofMinutes(1), node::answers);
+      }
+    };
+  }
+
+  private static Injection shutDown(FaultTarget target) throws IOException {
+    var node = target.node();
+    var disk = Machine.disk(node);
+    var daemon = node.daemon().orElseThrow(() -> new NoTargetException(node + " does not run"));
+    var machine = new Machine(node);
+    var deadman = target.arm(machine.bootCommands());
+    if (!node.machine().announceShutdown()) {
+      deadman.disarm();
+      throw new NoTargetException(
+          "an earlier release has started %1$s: skein dev kill %1$s; skein dev start %1$s"
+              .formatted(node));
+    }
+    daemon.destroy();
+    var half = target.deadman().dividedBy(2);
+    if (!DevNode.awaitEnd(daemon, half.compareTo(STOP_TIMEOUT) < 0 ? half : STOP_TIMEOUT)) {
+      target.lab().note(node + " has not stopped in time, and is killed");
+    }
+    machine.crash(target);
+    // A disk that has failed can't be synced, and the machine goes off all the same.
+    Programs.succeeds("sync", "-f", disk.toString());
+    return target::restart;
+  }
+}

@@ -13,6 +13,7 @@ import java.util.function.LongSupplier;
 import org.apache.ratis.grpc.server.GrpcServices;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
@@ -58,7 +59,9 @@ final class RatisServer implements AutoCloseable {
         new TermService(
             config.self().id(), () -> division, RatisSettings.tls(config.tls()), nanoTime);
     mark = DurabilityMark.open(directory.mark(), failure);
-    votes = new VoteDurability(self, directory.current(), mark, failure, electing);
+    RaftGroupMemberId member =
+        RaftGroupMemberId.valueOf(self, RaftGroupId.valueOf(directory.groupId()));
+    votes = new VoteDurability(member, directory.current(), mark, failure, electing);
     acceptor =
         config.tls() == null
             ? null

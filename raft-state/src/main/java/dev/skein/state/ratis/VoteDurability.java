@@ -12,8 +12,11 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.apache.ratis.grpc.server.GrpcServicesImpl;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.util.CodeInjectionForTesting;
+import org.apache.ratis.util.ProtoUtils;
 
 /// Makes a vote durable before it counts.
 ///
@@ -25,7 +28,7 @@ import org.apache.ratis.util.CodeInjectionForTesting;
 /// every file system, unlike the `dirsync` inode flag. Thread-safe.
 final class VoteDurability implements AutoCloseable {
   // Ratis has one injection point per process, so its members share this.
-  private static final ConcurrentHashMap<RaftPeerId, Set<VoteDurability>> MEMBERS =
+  private static final ConcurrentHashMap<RaftGroupMemberId, Set<VoteDurability>> MEMBERS =
       new ConcurrentHashMap<>();
 
   static {
@@ -33,15 +36,18 @@ final class VoteDurability implements AutoCloseable {
         GrpcServicesImpl.GRPC_SEND_SERVER_REQUEST,
         (localId, remoteId, args) -> {
           if (args.length > 0
-              && args[0] instanceof RequestVoteRequestProto
-              && localId instanceof RaftPeerId id) {
+              && args[0] instanceof RequestVoteRequestProto request
+              && localId instanceof RaftPeerId peer) {
+            RaftGroupId group =
+                ProtoUtils.toRaftGroupId(request.getServerRequest().getRaftGroupId());
+            RaftGroupMemberId id = RaftGroupMemberId.valueOf(peer, group);
             MEMBERS.getOrDefault(id, Set.of()).forEach(VoteDurability::sync);
           }
           return true;
         });
   }
 
-  private final RaftPeerId id;
+  private final RaftGroupMemberId id;
   private final Path directory;
   private final DurabilityMark mark;
   private final Consumer<IOException> failure;
@@ -53,7 +59,7 @@ final class VoteDurability implements AutoCloseable {
   /// @param failure stops the node: a second fsync would succeed without having stored anything
   /// @param voting called whenever this member asks for a vote or answers; must not block
   VoteDurability(
-      RaftPeerId id,
+      RaftGroupMemberId id,
       Path directory,
       DurabilityMark mark,
       Consumer<IOException> failure,

@@ -11,7 +11,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.apache.ratis.grpc.server.GrpcServicesImpl;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.util.CodeInjectionForTesting;
+import org.apache.ratis.util.ProtoUtils;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -20,13 +26,34 @@ final class DurabilityTest {
   /// A directory that cannot be fsynced.
   private static final Path UNSYNCED = Path.of("/proc/self");
 
+  private static RaftGroupMemberId member() {
+    return RaftGroupMemberId.valueOf(RaftPeerId.valueOf("m1"), RaftGroupId.randomId());
+  }
+
+  @Test
+  void aRequestForVotesSyncsOnlyTheMemberOfItsGroup(@TempDir Path directory) throws IOException {
+    RaftGroupMemberId candidate = member();
+    try (DurabilityMark mark = DurabilityMark.open(directory.resolve("mark"), _ -> {});
+        VoteDurability own = new VoteDurability(candidate, directory, mark, _ -> {}, () -> {});
+        VoteDurability other = new VoteDurability(member(), directory, mark, _ -> {}, () -> {})) {
+      RequestVoteRequestProto.Builder request = RequestVoteRequestProto.newBuilder();
+      request
+          .getServerRequestBuilder()
+          .setRaftGroupId(ProtoUtils.toRaftGroupIdProtoBuilder(candidate.getGroupId()));
+      CodeInjectionForTesting.execute(
+          GrpcServicesImpl.GRPC_SEND_SERVER_REQUEST, candidate.getPeerId(), null, request.build());
+      assertThat(own.syncs()).isEqualTo(1);
+      assertThat(other.syncs()).isZero();
+    }
+  }
+
   @Test
   void aVoteThatCanNotBeStoredIsWithheldAndStopsTheNode(@TempDir Path elsewhere)
       throws IOException {
     List<IOException> failures = new ArrayList<>();
     try (DurabilityMark mark = DurabilityMark.open(elsewhere.resolve("mark"), failures::add);
         VoteDurability votes =
-            new VoteDurability(RaftPeerId.valueOf("m1"), UNSYNCED, mark, failures::add, () -> {})) {
+            new VoteDurability(member(), UNSYNCED, mark, failures::add, () -> {})) {
       assertThatThrownBy(votes::sync)
           .isInstanceOf(UncheckedIOException.class)
           .hasMessageContaining("the vote is withheld");
@@ -43,8 +70,7 @@ final class DurabilityTest {
     Path noted = directory.resolve("mark");
     try (DurabilityMark mark = DurabilityMark.open(noted, failures::add);
         VoteDurability votes =
-            new VoteDurability(
-                RaftPeerId.valueOf("m1"), directory, mark, failures::add, () -> {})) {
+            new VoteDurability(member(), directory, mark, failures::add, () -> {})) {
       Thread.currentThread().interrupt();
       assertThatThrownBy(votes::sync).hasMessageContaining("the vote is withheld");
       assertThat(Thread.interrupted()).isTrue();

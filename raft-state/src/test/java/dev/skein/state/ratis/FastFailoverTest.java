@@ -24,7 +24,7 @@ final class FastFailoverTest {
   @TempDir Path root;
 
   private static TestCluster patient(Path root) {
-    TestCluster cluster = new TestCluster(root, "c1", Keyring.of(1, Map.of(1, new byte[32])));
+    TestCluster cluster = new TestCluster(root, Keyring.of(1, Map.of(1, new byte[32])));
     cluster.electionTimeout = Duration.ofHours(1);
     return cluster;
   }

@@ -114,7 +114,7 @@ final class RaftNodeTest {
   void aSoleMemberThatIsElectedBeforeItsStartReturnsIsToldThatItLeads() throws Exception {
     // Ratis logs here, on the starting thread, once its group runs and its port is open.
     Logger listening = Logger.getLogger("org.apache.ratis.grpc.server.GrpcServicesImpl");
-    try (TestCluster cluster = new TestCluster(root, "c1")) {
+    try (TestCluster cluster = new TestCluster(root)) {
       RaftMember self = TestCluster.reserve("m1");
       Member sole = new Member(cluster.config(self, List.of(self)), cluster.keyring);
       cluster.members.put(self.id(), sole);
@@ -261,7 +261,7 @@ final class RaftNodeTest {
 
   @Test
   void aMemberThatMissedPurgedEntriesCatchesUpBySnapshot() throws Exception {
-    TestCluster cluster = new TestCluster(root, "c1");
+    TestCluster cluster = new TestCluster(root);
     try (cluster) {
       cluster.bootstrap(3);
       Member away = cluster.followers().getFirst();
@@ -432,7 +432,7 @@ final class RaftNodeTest {
 
   @Test
   void withoutQuorumProposalsAndReadsFailWithinTheirDeadline() throws Exception {
-    TestCluster cluster = new TestCluster(root, "c1");
+    TestCluster cluster = new TestCluster(root);
     try (cluster) {
       cluster.proposalTimeout = Duration.ofSeconds(2);
       cluster.bootstrap(3);

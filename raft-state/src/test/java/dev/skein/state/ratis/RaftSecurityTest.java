@@ -34,7 +34,7 @@ final class RaftSecurityTest {
   @Test
   void membersTalkOverMutualTlsAndAForeignCertificateStaysOut() throws Exception {
     TestCertificates certificates = new TestCertificates(keys);
-    TestCluster cluster = new TestCluster(root, "c1");
+    TestCluster cluster = new TestCluster(root);
     try (cluster) {
       cluster.tls = certificates::member;
       cluster.bootstrap(3);
@@ -72,7 +72,7 @@ final class RaftSecurityTest {
   @Test
   void ratisOwnClientAndAdministrationServicesAreRefused() throws Exception {
     TestCertificates certificates = new TestCertificates(keys);
-    TestCluster cluster = new TestCluster(root, "c1");
+    TestCluster cluster = new TestCluster(root);
     try (cluster) {
       RaftTls[] identity = new RaftTls[1];
       cluster.tls = name -> identity[0] = certificates.member(name);

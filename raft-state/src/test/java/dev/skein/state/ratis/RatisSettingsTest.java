@@ -18,7 +18,7 @@ final class RatisSettingsTest {
   @Test
   void nothingIsAcknowledgedBeforeItIsFlushedAndDamageIsNoWarning() throws Exception {
     RaftMember member = new RaftMember("m1", "127.0.0.1", 4242);
-    try (TestCluster cluster = new TestCluster(root, "c1")) {
+    try (TestCluster cluster = new TestCluster(root)) {
       RaftConfig config = cluster.config(member, List.of(member));
       RaftProperties used = RatisSettings.properties(config, RaftDirectory.open(config));
       assertThat(Log.asyncFlushEnabled(used)).isFalse();

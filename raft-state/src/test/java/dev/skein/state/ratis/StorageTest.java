@@ -102,7 +102,7 @@ final class StorageTest {
     }
     // A torn entry was never acknowledged, so the mark does not cover it either.
     Files.delete(root.resolve("m1.mark"));
-    try (TestCluster same = new TestCluster(root, "c1", Objects.requireNonNull(keyring))) {
+    try (TestCluster same = new TestCluster(root, Objects.requireNonNull(keyring))) {
       Member back = same.start(member, List.of(member));
       assertThat(same.put("new", "1").index()).isPositive();
       assertThat(back.machine.values()).hasSizeGreaterThan(20);
@@ -185,11 +185,11 @@ final class StorageTest {
     try (TestCluster other = new TestCluster(root, "c2")) {
       assertThatThrownBy(() -> other.start(member, List.of()))
           .isInstanceOf(RaftStorageException.class)
-          .hasMessageContaining("belongs to cluster c1, not c2");
+          .hasMessageContaining("belongs to cluster " + TestCluster.idOf(root) + ", not c2");
     }
     Path identity = root.resolve("m1/identity");
     String text = Files.readString(identity);
-    try (TestCluster same = new TestCluster(root, "c1")) {
+    try (TestCluster same = new TestCluster(root)) {
       Files.writeString(identity, text.replace("member=m1", "member=m7"));
       assertThatThrownBy(() -> same.start(member, List.of()))
           .hasMessageContaining("belongs to member m7, not m1");
@@ -215,7 +215,7 @@ final class StorageTest {
     FileUtils.deleteFully(directory.resolve("raft"));
     assertThat(OfflineRaftState.hasState(directory)).isFalse();
     // A started member that never heard of others has not voted, and may continue.
-    try (TestCluster cluster = new TestCluster(root.resolve("joining"), "c1")) {
+    try (TestCluster cluster = new TestCluster(root.resolve("joining"))) {
       cluster.start(member, List.of());
       assertThat(OfflineRaftState.hasState(cluster.directory("m1"))).isTrue();
     }
@@ -224,7 +224,7 @@ final class StorageTest {
   @Test
   void aLogUnderAnotherKeyIsNotServed() throws Exception {
     RaftMember member = writeAndStop(1);
-    try (TestCluster otherKey = new TestCluster(root, "c1")) {
+    try (TestCluster otherKey = new TestCluster(root)) {
       Member opened = otherKey.start(member, List.of());
       TestCluster.await("the failure", () -> !opened.failures.isEmpty());
       assertThat(opened.failures.getFirst()).hasMessageContaining("cannot apply entry");
@@ -245,7 +245,7 @@ final class StorageTest {
   }
 
   private void assertRefused(RaftMember member, Path file) {
-    try (TestCluster cluster = new TestCluster(root, "c1")) {
+    try (TestCluster cluster = new TestCluster(root)) {
       assertThatThrownBy(() -> cluster.start(member, List.of()))
           .isInstanceOf(RaftStorageException.class)
           .hasMessageContaining(file.toString())

@@ -99,18 +99,32 @@ final class TestCluster implements AutoCloseable {
     RatisLogging.quiet();
   }
 
+  TestCluster(Path root) {
+    this(root, Keyring.generate(new SecureRandom()));
+  }
+
+  /// Tests run at the same time, and Ratis tells a process's members apart only by their ids and
+  /// groups. Each directory therefore has a cluster id of its own.
+  TestCluster(Path root, Keyring keyring) {
+    this(root, idOf(root), keyring);
+  }
+
+  static String idOf(Path root) {
+    return "c" + Integer.toUnsignedString(root.hashCode(), Character.MAX_RADIX);
+  }
+
   TestCluster(Path root, String clusterId) {
     this(root, clusterId, Keyring.generate(new SecureRandom()));
   }
 
-  TestCluster(Path root, String clusterId, Keyring keyring) {
+  private TestCluster(Path root, String clusterId, Keyring keyring) {
     this.keyring = keyring;
     this.root = root;
     this.clusterId = clusterId;
   }
 
   static TestCluster of(int size, Path root) throws IOException {
-    TestCluster cluster = new TestCluster(root, "c1");
+    TestCluster cluster = new TestCluster(root);
     cluster.bootstrap(size);
     // Ratis does not count the vote of a member with an empty log, whose disk may have been wiped.
     // A manager never has one, because it catches up before it gets a vote.

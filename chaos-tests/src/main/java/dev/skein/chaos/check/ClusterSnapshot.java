@@ -2,6 +2,8 @@ package dev.skein.chaos.check;
 
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 
 /// Services and tasks as one manager reported them at one moment.
 ///
@@ -10,6 +12,14 @@ public record ClusterSnapshot(long nanos, List<ServiceView> services, List<TaskV
   public ClusterSnapshot {
     services = List.copyOf(services);
     tasks = List.copyOf(tasks);
+  }
+
+  /// The snapshot of some of the services.
+  public ClusterSnapshot only(Predicate<ServiceView> included) {
+    var kept = services.stream().filter(included).toList();
+    var ids = kept.stream().map(ServiceView::id).collect(Collectors.toSet());
+    var theirs = tasks.stream().filter(task -> ids.contains(task.service())).toList();
+    return new ClusterSnapshot(nanos, kept, theirs);
   }
 
   /// A service.

@@ -41,6 +41,7 @@ public final class ChaosCommands implements CommandProvider {
                 "doctor", "Show what this machine and the cluster allow", DoctorCommand::leaf),
             new Entry("list", "List the faults", FaultListing::leaf),
             new Entry("explain", "Explain a fault", ChaosCommands::explain),
+            new Entry("drill", "Show what a stack survives", DrillCommand::leaf),
             new Entry("lint", "Check the file of an experiment", ExperimentCommands::lint),
             new Entry("run", "Run an experiment", ExperimentCommands::run),
             new Entry("status", "Show the active faults", ChaosCommands::status),

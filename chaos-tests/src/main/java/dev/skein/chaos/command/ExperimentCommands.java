@@ -9,9 +9,7 @@ import dev.skein.chaos.experiment.ExperimentRecord;
 import dev.skein.chaos.experiment.ExperimentRun;
 import dev.skein.chaos.experiment.ExperimentStore;
 import dev.skein.chaos.experiment.ReportPage;
-import dev.skein.chaos.experiment.RunDisplay;
 import dev.skein.chaos.experiment.TimeFormat;
-import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.format.Table;
 import dev.skein.cli.framework.Arguments;
@@ -79,21 +77,6 @@ final class ExperimentCommands {
     return TextFile.read(path);
   }
 
-  /// Checks where to write a report, before the work starts.
-  private static @Nullable Path reportFile(@Nullable String given) throws FailureException {
-    if (given == null) {
-      return null;
-    }
-    var file = Path.of(given).toAbsolutePath();
-    var parent = file.getParent();
-    if (parent == null || !Files.isDirectory(parent) || Files.isDirectory(file)) {
-      throw new FailureException(
-          "a report can't be written to %s: give a file in a directory that exists"
-              .formatted(given));
-    }
-    return file;
-  }
-
   static Leaf run() {
     return Leaf.of(
             "[OPTIONS] FILE",
@@ -114,7 +97,7 @@ final class ExperimentCommands {
   }
 
   private static int run(CommandContext context, Arguments arguments) throws IOException {
-    var report = reportFile(arguments.text("report"));
+    var report = RunCommands.reportFile(arguments.text("report"));
     var read = read(context, arguments.argument(0));
     if (read == null) {
       return ExitCode.FAILURE;
@@ -123,53 +106,33 @@ final class ExperimentCommands {
     var cluster =
         ClusterSelector.cluster(context, experiment.guard().requireLabel(), arguments.texts("via"));
     var members = ExperimentPlan.members(cluster, context::nanoTime);
-    var plan = ExperimentPlan.of(experiment, members, fault -> fault.unsupported(cluster));
+    var plan =
+        ExperimentPlan.of(experiment, members, fault -> fault.unsupported(cluster))
+            .checkingNames(experiment, cluster);
     if (arguments.is("dry-run")) {
       show(context, experiment, plan);
       return plan.refusals().isEmpty() ? ExitCode.SUCCESS : ExitCode.FAILURE;
     }
     // Check this first: another run's faults may be the reason for the refusals.
-    requireAlone(context, cluster);
+    RunCommands.requireAlone(context, cluster);
     if (!plan.refusals().isEmpty()) {
       throw new FailureException(String.join("\n", plan.refusals()));
     }
-    context.interrupts().arm();
-    ExperimentRecord run;
-    var store = new ExperimentStore(ClusterSelector.directory(context));
-    try (var _ = ExperimentLock.take(ClusterSelector.directory(context))) {
-      var id = store.create(experiment.title(), context.now().atZone(context.zone()));
-      var screen = new RunDisplay(context.out(), context.terminal(), context.columns());
-      run =
-          new ExperimentRun(
-                  cluster,
-                  experiment,
-                  plan,
-                  store.directory(id),
-                  screen,
-                  context.interrupts(),
-                  context::nanoTime)
-              .execute(id, context.now().toEpochMilli());
-      store.write(run);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new FailureException("interrupted");
-    }
-    conclude(context, run);
-    if (report != null) {
-      Files.writeString(report, ReportPage.of(run));
-      context.println("The report: " + report);
-    }
-    return run.outcome() == ExperimentRecord.Outcome.PASSED ? ExitCode.SUCCESS : ExitCode.FAILURE;
-  }
-
-  /// Fails if a named cluster has services of another run, which this run must not remove.
-  private static void requireAlone(CommandContext context, ChaosCluster cluster)
-      throws IOException {
-    if (ClusterSelector.isNamed(context) && !cluster.experimentServices("").isEmpty()) {
-      throw new FailureException(
-          "another experiment runs in this cluster, or was cut off; see: skein chaos status, and"
-              + " skein chaos stop --all, with the same --host");
-    }
+    var run =
+        RunCommands.record(
+            context,
+            experiment.title(),
+            (id, directory, screen) ->
+                new ExperimentRun(
+                        cluster,
+                        experiment,
+                        plan,
+                        directory,
+                        screen,
+                        context.interrupts(),
+                        context::nanoTime)
+                    .execute(id, context.now().toEpochMilli()));
+    return RunCommands.finish(context, run, report);
   }
 
   private static void show(CommandContext context, Experiment experiment, ExperimentPlan plan) {
@@ -198,21 +161,6 @@ final class ExperimentCommands {
     plan.refusals().forEach(context.err()::println);
   }
 
-  private static void conclude(CommandContext context, ExperimentRecord run) {
-    var out = context.out();
-    out.println();
-    out.println("%s: %s".formatted(run.outcome(), run.why()));
-    out.println(
-        "%d operations acknowledged, longest write gap %d ms, %s"
-            .formatted(
-                run.acknowledged(),
-                run.writeGapMillis(),
-                run.recoveredMillis() < 0
-                    ? "not seen well again"
-                    : "well again after %d ms".formatted(run.recoveredMillis())));
-    out.println("To see it again: skein chaos report " + run.id());
-  }
-
   static Leaf report() {
     return Leaf.of(
             "[OPTIONS] [RUN]",
@@ -230,7 +178,7 @@ final class ExperimentCommands {
         .does(
             (context, arguments) -> {
               var store = new ExperimentStore(ClusterSelector.directory(context));
-              var file = reportFile(arguments.text("html"));
+              var file = RunCommands.reportFile(arguments.text("html"));
               if (arguments.positional().isEmpty()) {
                 if (file != null) {
                   throw new UsageException("--html shows one run: name it");
@@ -248,7 +196,7 @@ final class ExperimentCommands {
                 context.println(
                     "%8s  %s".formatted(TimeFormat.since(line.atMillis()), line.text()));
               }
-              conclude(context, run);
+              RunCommands.conclude(context, run);
               return ExitCode.SUCCESS;
             });
   }
@@ -260,11 +208,15 @@ final class ExperimentCommands {
                 "{{.ID}}\t{{.Outcome}}\t{{.WriteGap}}\t{{.Recovered}}\t{{.Title}}", "ID")
             .field("ID", "RUN", ExperimentRecord::id)
             .field("Outcome", run -> run.outcome().name())
-            .field("WriteGap", "WRITE GAP", run -> run.writeGapMillis() + "ms")
+            .field(
+                "WriteGap", "WRITE GAP", run -> run.isDrill() ? "-" : run.writeGapMillis() + "ms")
             .field(
                 "Recovered",
                 "WELL AGAIN",
-                run -> run.recoveredMillis() < 0 ? "never" : run.recoveredMillis() + "ms")
+                run ->
+                    run.isDrill()
+                        ? "-"
+                        : run.recoveredMillis() < 0 ? "never" : run.recoveredMillis() + "ms")
             .field("Seed", ExperimentRecord::seed)
             .field("Title", ExperimentRecord::title);
     for (var id : store.ids()) {

@@ -1,10 +1,13 @@
 package dev.skein.chaos.experiment;
 
 import dev.skein.chaos.fault.Fault;
+import dev.skein.chaos.probe.AppProbe;
+import dev.skein.chaos.probe.Ledger;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 
 /// An experiment: the expected steady state, the faults to inject, when to abort, and the final
 /// checks. [ExperimentReader] reads it from YAML and validates it.
@@ -13,6 +16,7 @@ import java.util.Map;
 /// @param steadyState must hold before the first fault and after the last
 /// @param verify checks at the end
 /// @param convergeWithin time limit for the cluster's recovery after the last fault
+/// @param outageMax how long a probe may go without an answer; empty if that is not checked
 public record Experiment(
     String title,
     long seed,
@@ -22,7 +26,9 @@ public record Experiment(
     List<Abort> abort,
     Guard guard,
     List<FinalCheck> verify,
-    Duration convergeWithin) {
+    Duration convergeWithin,
+    Optional<Duration> outageMax,
+    Optional<Ledger.Requests> ledger) {
 
   /// The load on the cluster during the run.
   ///
@@ -31,13 +37,22 @@ public record Experiment(
   /// @param ratePerSecond operations per second, of all clients together
   /// @param services number of real services with tasks, whose convergence is watched
   /// @param replicas of each service
-  public record Load(int clients, int keys, int ratePerSecond, int services, int replicas) {}
+  /// @param visitorsPerSecond of each probe of the application
+  public record Load(
+      int clients,
+      int keys,
+      int ratePerSecond,
+      int services,
+      int replicas,
+      int visitorsPerSecond) {}
 
   /// A property of a healthy cluster.
   ///
   /// @param p99 for probes that take time: limit for the 99th percentile
   /// @param port for [Probe#HTTP]: the published port
-  public record Hypothesis(Probe probe, Mode mode, Duration p99, int port) {}
+  /// @param request for the probes of an application
+  public record Hypothesis(
+      Probe probe, Mode mode, Duration p99, int port, Optional<AppProbe> request) {}
 
   /// The properties that can be probed.
   public enum Probe {
@@ -50,7 +65,13 @@ public record Experiment(
     /// A leader is known.
     LEADER_KNOWN,
     /// A published port answers through every node's mesh.
-    HTTP;
+    HTTP,
+    /// A URL answers through every living node.
+    URL,
+    /// A published port takes connections through every living node.
+    TCP,
+    /// A command succeeds in a service's tasks.
+    COMMAND;
 
     /// The name in experiment files: `write_ok`.
     public String word() {
@@ -122,7 +143,17 @@ public record Experiment(
   /// A copy with another seed.
   public Experiment withSeed(long other) {
     return new Experiment(
-        title, other, workload, steadyState, method, abort, guard, verify, convergeWithin);
+        title,
+        other,
+        workload,
+        steadyState,
+        method,
+        abort,
+        guard,
+        verify,
+        convergeWithin,
+        outageMax,
+        ledger);
   }
 
   /// The time from the start of the method until the last fault has ended.

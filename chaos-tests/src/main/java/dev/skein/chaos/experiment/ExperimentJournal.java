@@ -14,7 +14,7 @@ import java.util.function.LongSupplier;
 
 /// The timeline of a run. Each line is written to a file of JSON lines at once, so that it survives
 /// a crash. Thread-safe.
-final class ExperimentJournal implements AutoCloseable {
+public final class ExperimentJournal implements AutoCloseable {
 
   private static final int LINES_MAX = 20_000;
   private static final Gson GSON = new Gson();
@@ -25,7 +25,8 @@ final class ExperimentJournal implements AutoCloseable {
   private final List<TimelineEntry> lines = new ArrayList<>();
   private final RunDisplay screen;
 
-  ExperimentJournal(Path file, RunDisplay screen, LongSupplier nanoTime) throws IOException {
+  /// Begins a timeline now.
+  public ExperimentJournal(Path file, RunDisplay screen, LongSupplier nanoTime) throws IOException {
     this.file = Files.newBufferedWriter(file);
     this.screen = screen;
     this.nanoTime = nanoTime;
@@ -33,13 +34,18 @@ final class ExperimentJournal implements AutoCloseable {
   }
 
   /// Milliseconds since the start.
-  long nowMillis() {
+  public long nowMillis() {
     return millisOf(nanoTime.getAsLong());
   }
 
   /// Milliseconds from the start to a time of the monotonic clock.
-  long millisOf(long nanos) {
+  public long millisOf(long nanos) {
     return Math.floorDiv(nanos - begin, 1_000_000L);
+  }
+
+  /// The monotonic clock in nanoseconds.
+  public long nanoTime() {
+    return nanoTime.getAsLong();
   }
 
   long beginNanos() {
@@ -47,7 +53,7 @@ final class ExperimentJournal implements AutoCloseable {
   }
 
   /// Adds a line, unless the timeline is full.
-  synchronized void say(String text) {
+  public synchronized void say(String text) {
     if (lines.size() >= LINES_MAX) {
       return;
     }
@@ -63,7 +69,8 @@ final class ExperimentJournal implements AutoCloseable {
     }
   }
 
-  synchronized List<TimelineEntry> lines() {
+  /// The lines so far.
+  public synchronized List<TimelineEntry> lines() {
     return List.copyOf(lines);
   }
 

@@ -12,6 +12,7 @@ import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.lab.Lab;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.workload.ManagerObserver;
+import dev.skein.common.text.UserText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -19,15 +20,18 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// Polls a cluster during an experiment: its leader, its tasks, and whether all services have
 /// converged. Polls on its own thread; any thread may read the results.
 @SuppressWarnings("try") // Closing waits, and may be interrupted.
-final class ExperimentMonitor implements AutoCloseable {
+public final class ExperimentMonitor implements AutoCloseable {
 
   private static final long PAUSE_NANOS = Duration.ofMillis(200).toNanos();
   private static final int ANSWER_SECONDS = 2;
@@ -39,6 +43,7 @@ final class ExperimentMonitor implements AutoCloseable {
   private final LongSupplier nanoTime;
   private final Map<String, Long> logPositions = new HashMap<>();
   private final SlotWatch slots;
+  private final WatchedServices watched;
   private final UniqueEndpointsCheck endpoints = new UniqueEndpointsCheck();
   private final List<Leadership> reigns = new ArrayList<>();
   private final List<Lead> leads = new ArrayList<>();
@@ -47,28 +52,38 @@ final class ExperimentMonitor implements AutoCloseable {
   private volatile boolean stopped;
   private volatile long leaderSeenNanos;
   private volatile long convergedNanos;
+  private volatile long missedNanos;
   private volatile String missing = "";
+  private volatile String lastMissing = "";
   private volatile @Nullable String leader;
 
   private ExperimentMonitor(
       ChaosCluster cluster,
-      Experiment experiment,
-      ExperimentJournal journal,
-      LongSupplier nanoTime) {
+      List<Experiment.Step> method,
+      Predicate<String> required,
+      ExperimentJournal journal) {
     this.cluster = cluster;
-    this.slots = SlotWatch.of(cluster, experiment.method());
+    this.slots = SlotWatch.of(cluster, method);
+    this.watched = new WatchedServices(required);
     this.logged = cluster instanceof Lab lab ? lab.managers() : List.of();
     this.journal = journal;
-    this.nanoTime = nanoTime;
+    this.nanoTime = journal::nanoTime;
     this.leaderSeenNanos = nanoTime.getAsLong();
     this.convergedNanos = leaderSeenNanos;
+    this.missedNanos = leaderSeenNanos;
     this.thread = Thread.ofPlatform().daemon().name("watching").unstarted(this::run);
   }
 
-  static ExperimentMonitor start(
-      ChaosCluster cluster, Experiment experiment, ExperimentJournal journal, LongSupplier nanoTime)
+  /// Starts to poll.
+  ///
+  /// @param required selects the services that must converge even if they have not done so yet
+  public static ExperimentMonitor start(
+      ChaosCluster cluster,
+      List<Experiment.Step> method,
+      Predicate<String> required,
+      ExperimentJournal journal)
       throws IOException {
-    var watching = new ExperimentMonitor(cluster, experiment, journal, nanoTime);
+    var watching = new ExperimentMonitor(cluster, method, required, journal);
     for (var manager : watching.logged) {
       watching.logPositions.put(manager.name(), Files.size(manager.log()));
     }
@@ -119,7 +134,15 @@ final class ExperimentMonitor implements AutoCloseable {
     for (var entry : cluster.entries()) {
       try {
         var observer = new ManagerObserver(entry, ANSWER_SECONDS, nanoTime);
-        observe(slots.look(() -> observer.snapshot(name -> name.startsWith(prefix))));
+        var all = new AtomicReference<@Nullable ClusterSnapshot>();
+        var own =
+            slots.look(
+                () -> {
+                  var standing = observer.standing();
+                  all.set(standing);
+                  return standing.only(service -> service.name().startsWith(prefix));
+                });
+        observe(own, Objects.requireNonNull(all.get()));
         return;
       } catch (IOException e) {
         // Try the next one.
@@ -128,9 +151,9 @@ final class ExperimentMonitor implements AutoCloseable {
     nothingSeen("no manager answers");
   }
 
-  private synchronized void observe(ClusterSnapshot snapshot) {
-    endpoints.observe(snapshot);
-    if (ConvergenceCheck.check(snapshot) instanceof Verdict.Violated not) {
+  private synchronized void observe(ClusterSnapshot own, ClusterSnapshot all) {
+    endpoints.observe(own);
+    if (ConvergenceCheck.check(watched.of(all)) instanceof Verdict.Violated not) {
       nothingSeen(not.witness().isEmpty() ? not.what() : not.witness().getFirst());
     } else {
       convergedNanos = nanoTime.getAsLong();
@@ -140,6 +163,8 @@ final class ExperimentMonitor implements AutoCloseable {
 
   private synchronized void nothingSeen(String what) {
     missing = what;
+    lastMissing = what;
+    missedNanos = nanoTime.getAsLong();
     var now = journal.nowMillis();
     var from = journal.millisOf(convergedNanos);
     if (!unconverged.isEmpty() && unconverged.getLast().fromMillis() == from) {
@@ -168,12 +193,30 @@ final class ExperimentMonitor implements AutoCloseable {
   }
 
   /// What the services lack; empty if nothing.
-  String missing() {
+  public String missing() {
     return missing;
   }
 
+  /// What the services have last lacked since a time; empty if they were seen converged, and only
+  /// so. A task that keeps crashing runs now and then.
+  public String missingSince(long nanos) {
+    if (!missing.isEmpty() || missedNanos - nanos > 0) {
+      return lastMissing;
+    }
+    return convergedNanos - nanos > 0 ? "" : "no manager has answered yet";
+  }
+
+  /// From now on, the services that have been converged so far must converge again.
+  public synchronized void beginFaults() {
+    var unwell = watched.fix();
+    if (!unwell.isEmpty()) {
+      journal.say(
+          "not watched, because they were not converged before: " + UserText.some(unwell, 10));
+    }
+  }
+
   /// The last known leader.
-  Optional<String> leader() {
+  public Optional<String> leader() {
     return Optional.ofNullable(leader);
   }
 
@@ -189,11 +232,13 @@ final class ExperimentMonitor implements AutoCloseable {
     return List.copyOf(reigns);
   }
 
-  synchronized List<Lead> leads() {
+  /// The leaders so far.
+  public synchronized List<Lead> leads() {
     return List.copyOf(leads);
   }
 
-  synchronized List<Span> unconverged() {
+  /// The periods in which services lacked tasks.
+  public synchronized List<Span> unconverged() {
     return List.copyOf(unconverged);
   }
 

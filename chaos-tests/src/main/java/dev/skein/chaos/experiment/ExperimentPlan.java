@@ -2,7 +2,9 @@ package dev.skein.chaos.experiment;
 
 import dev.skein.chaos.experiment.Experiment.Step;
 import dev.skein.chaos.fault.Fault;
+import dev.skein.chaos.fault.NoTargetException;
 import dev.skein.chaos.lab.ChaosCluster;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -78,6 +80,27 @@ public record ExperimentPlan(List<Entry> entries, List<String> refusals) {
     return new ExperimentPlan(List.copyOf(entries), List.copyOf(refusals));
   }
 
+  /// This plan with a refusal for each service, volume or node that the experiment names and the
+  /// cluster lacks. A misspelt name must not let a run pass.
+  public ExperimentPlan checkingNames(Experiment experiment, ChaosCluster cluster)
+      throws IOException {
+    var all = new ArrayList<>(refusals);
+    for (var entry : entries) {
+      try {
+        if (entry.step().target().followsApplication()) {
+          Targets.find(cluster, entry.step().target());
+        }
+      } catch (NoTargetException e) {
+        all.add("step %d: %s".formatted(entry.number(), e.why()));
+      }
+    }
+    for (var hypothesis : experiment.steadyState()) {
+      hypothesis.request().flatMap(probe -> probe.unknownNode(cluster)).ifPresent(all::add);
+    }
+    experiment.ledger().flatMap(ledger -> ledger.unknownNode(cluster)).ifPresent(all::add);
+    return new ExperimentPlan(entries, List.copyOf(all));
+  }
+
   private static Optional<String> nobody(TargetSelector target, List<Member> members) {
     var candidates = members.stream().filter(member -> member.isCandidate(target)).count();
     var there = candidates > (target.kind() == TargetSelector.Kind.FOLLOWER ? 1 : 0);
@@ -111,6 +134,15 @@ public record ExperimentPlan(List<Entry> entries, List<String> refusals) {
       Experiment experiment, List<Entry> entries, List<Member> members) {
     if (experiment.guard().anyManagers()) {
       return List.of();
+    }
+    for (var entry : entries) {
+      var step = entry.step();
+      if (entry.skipped().isEmpty()
+          && step.fault().effect(step.options()) == Fault.Effect.ALL_NODES_LEAVE) {
+        return List.of(
+            "step %d: %s hurts all managers; allow it: guard: {max_managers: any}"
+                .formatted(entry.number(), step.fault().name()));
+      }
     }
     var managers = members.stream().filter(Member::manager).count();
     var minority = (managers - 1) / 2;

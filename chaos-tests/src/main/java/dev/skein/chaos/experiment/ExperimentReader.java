@@ -12,6 +12,8 @@ import dev.skein.chaos.experiment.Experiment.Probe;
 import dev.skein.chaos.experiment.Experiment.Step;
 import dev.skein.chaos.fault.Fault;
 import dev.skein.chaos.fault.FaultCatalogue;
+import dev.skein.chaos.probe.AppProbe;
+import dev.skein.chaos.probe.Visitors;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -32,16 +34,19 @@ public final class ExperimentReader {
   public static final Duration TIME_MAX = Duration.ofHours(2);
 
   private static final String VERSION = "chaos/v1";
-  private static final int LIST_MAX = 20;
+  static final int LIST_MAX = 20;
   private static final int TITLE_CHARS_MAX = 120;
   private static final Duration LASTS_DEFAULT = Duration.ofSeconds(10);
   private static final Duration P99_DEFAULT = Duration.ofSeconds(1);
   private static final Duration CONVERGE_DEFAULT = Duration.ofSeconds(60);
   private static final Pattern COMPARISON = Pattern.compile("([a-z_]+)\\s*>\\s*(\\S+)");
   private static final Pattern CONVERGED = Pattern.compile("converged\\s*<\\s*(\\S+)");
+  private static final Pattern OUTAGE = Pattern.compile("outage\\s*<\\s*(\\S+)");
+  private static final List<Probe> OF_APPLICATION = List.of(Probe.URL, Probe.TCP, Probe.COMMAND);
 
   private final List<FileProblem> problems = new ArrayList<>();
   private Duration convergeWithin = CONVERGE_DEFAULT;
+  private Optional<Duration> outageMax = Optional.empty();
 
   private ExperimentReader() {}
 
@@ -67,6 +72,7 @@ public final class ExperimentReader {
         "seed",
         "workload",
         "steadyState",
+        "ledger",
         "method",
         "abort",
         "guard",
@@ -85,7 +91,13 @@ public final class ExperimentReader {
             root.get("abort").list(LIST_MAX, this::abort),
             guard,
             checks,
-            convergeWithin);
+            convergeWithin,
+            outageMax,
+            ProbeReader.ledger(root.get("ledger")));
+    var hasProbe = experiment.steadyState().stream().anyMatch(each -> each.request().isPresent());
+    if (outageMax.isPresent() && !hasProbe && experiment.ledger().isEmpty() && problems.isEmpty()) {
+      root.get("verify").wrong("verify: outage needs a probe url, tcp or command in steadyState");
+    }
     problems.sort(Comparator.comparingInt(FileProblem::line));
     return problems.isEmpty() ? new Good(experiment) : new Bad(List.copyOf(problems));
   }
@@ -99,14 +111,15 @@ public final class ExperimentReader {
   }
 
   private Load workload(YamlField field) {
-    field.fields("clients", "keys", "rate", "services", "replicas");
+    field.fields("clients", "keys", "rate", "services", "replicas", "visitors");
     var load =
         new Load(
             field.get("clients").number(1, 32).orElse(4L).intValue(),
             field.get("keys").number(1, 500).orElse(20L).intValue(),
             field.get("rate").rate(1_000).orElse(40L).intValue(),
             field.get("services").number(0, 20).orElse(2L).intValue(),
-            field.get("replicas").number(1, 20).orElse(3L).intValue());
+            field.get("replicas").number(1, 20).orElse(3L).intValue(),
+            field.get("visitors").rate(200).map(Long::intValue).orElse(Visitors.RATE_DEFAULT));
     // The linearizability search can handle eight clients per key.
     if (load.keys() * 8 < load.clients()) {
       field.wrong(
@@ -117,9 +130,12 @@ public final class ExperimentReader {
   }
 
   private Optional<Hypothesis> hypothesis(YamlField field) {
+    var probe = field.peek("probe").choice(Probe.values());
+    if (probe.isPresent() && OF_APPLICATION.contains(probe.get())) {
+      return ofApplication(field, probe.get());
+    }
     var fields = field.fields("probe", "mode", "p99", "port");
     field.require("probe");
-    var probe = field.get("probe").choice(Probe.values());
     var mode = field.get("mode").choice(Mode.values());
     var p99 = field.get("p99").duration(TIME_MAX);
     var port = field.get("port").number(1, 65_535);
@@ -140,7 +156,15 @@ public final class ExperimentReader {
             probe.get(),
             mode.orElse(Mode.EDGE),
             p99.orElse(P99_DEFAULT),
-            port.orElse(0L).intValue()));
+            port.orElse(0L).intValue(),
+            Optional.empty()));
+  }
+
+  private static Optional<Hypothesis> ofApplication(YamlField field, Probe probe) {
+    var request = ProbeReader.read(field, probe, "probe", "mode", "p99");
+    var mode = field.get("mode").choice(Mode.values()).orElse(Mode.EDGE);
+    var p99 = field.get("p99").duration(TIME_MAX).orElse(AppProbe.PATIENCE);
+    return request.map(_ -> new Hypothesis(probe, mode, p99, 0, request));
   }
 
   private Optional<Step> step(YamlField field, Guard guard) {
@@ -169,7 +193,7 @@ public final class ExperimentReader {
   }
 
   private Optional<TargetSelector> target(YamlField field) {
-    var word = field.text(63);
+    var word = field.text(300);
     var target = word.flatMap(TargetSelector::of);
     if (word.isPresent() && target.isEmpty()) {
       field.wrong(
@@ -232,10 +256,15 @@ public final class ExperimentReader {
       convergeWithin = field.duration(bounded.group(1), TIME_MAX).orElse(CONVERGE_DEFAULT);
       return Optional.of(FinalCheck.CONVERGED);
     }
+    var outage = OUTAGE.matcher(given);
+    if (outage.matches()) {
+      outageMax = field.duration(outage.group(1), TIME_MAX);
+      return Optional.empty();
+    }
     var checks = words(FinalCheck.values(), FinalCheck::word);
     if (!checks.containsKey(given)) {
       field.wrong(
-          "verify: unknown \"%s\"; possible are %s, and converged<30s"
+          "verify: unknown \"%s\"; possible are %s, converged<30s, and outage<5s"
               .formatted(given, String.join(", ", checks.keySet())));
     }
     return Optional.ofNullable(checks.get(given));

@@ -1,6 +1,7 @@
 package dev.skein.chaos.experiment;
 
 import java.util.List;
+import java.util.Objects;
 
 /// The stored record of a run. All times are milliseconds since the run's start.
 ///
@@ -11,6 +12,8 @@ import java.util.List;
 /// @param writeGapMillis longest time without an acknowledged write
 /// @param recoveredMillis time from the end of the last fault until the cluster was healthy; -1 if
 ///     it was not
+/// @param visitors one lane for each probe of the application
+/// @param costs the rows of a drill; empty for an experiment
 public record ExperimentRecord(
     String id,
     String title,
@@ -27,7 +30,44 @@ public record ExperimentRecord(
     List<Second> writes,
     List<Span> unconverged,
     List<Judged> verdicts,
-    List<TimelineEntry> lines) {
+    List<TimelineEntry> lines,
+    List<Lane> visitors,
+    List<FaultCost> costs) {
+
+  /// The records of earlier releases lack the last two lists.
+  public ExperimentRecord {
+    visitors = Objects.requireNonNullElse(visitors, List.of());
+    costs = Objects.requireNonNullElse(costs, List.of());
+  }
+
+  /// Whether this is the record of a drill, which has no clients of the cluster's own state.
+  public boolean isDrill() {
+    return !costs.isEmpty();
+  }
+
+  /// What the visitors of one probe saw from the first fault on.
+  ///
+  /// @param why what was wrong with the first request that failed
+  /// @param gaps the times without an answer
+  public record Lane(String probe, int requests, int failed, String why, List<Span> gaps) {
+
+    /// The longest time without an answer.
+    public long longestMillis() {
+      return gaps.stream().mapToLong(gap -> gap.toMillis() - gap.fromMillis()).max().orElse(0);
+    }
+
+    /// The lane in one line.
+    public String summary() {
+      var total = gaps.stream().mapToLong(gap -> gap.toMillis() - gap.fromMillis()).sum();
+      return "%s: %d of %d requests failed, %s%s"
+          .formatted(
+              probe,
+              failed,
+              requests,
+              total == 0 ? "no outage" : TimeFormat.seconds(total) + " without an answer",
+              why.isEmpty() ? "" : "; the first: " + why);
+    }
+  }
 
   /// The outcome of a run.
   public enum Outcome {
@@ -70,7 +110,7 @@ public record ExperimentRecord(
   public record Second(
       int second, int acknowledged, int unknown, double p50Millis, double p99Millis) {}
 
-  /// A period in which services lacked tasks.
+  /// A period in which services lacked tasks, or visitors got no answer.
   public record Span(long fromMillis, long toMillis, String what) {}
 
   /// The result of a check.

@@ -2,10 +2,13 @@ package dev.skein.chaos.experiment;
 
 import dev.skein.chaos.check.Verdict;
 import dev.skein.chaos.experiment.ExperimentRecord.Judged;
+import dev.skein.chaos.experiment.ExperimentRecord.Lane;
 import dev.skein.chaos.experiment.ExperimentRecord.Outcome;
 import dev.skein.chaos.history.OperationHistory;
 import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.lab.ClusterCondition;
+import dev.skein.chaos.probe.Ledger;
+import dev.skein.chaos.probe.Visitors;
 import dev.skein.chaos.workload.WorkloadChecks;
 import dev.skein.cli.framework.Interrupts;
 import java.io.IOException;
@@ -16,6 +19,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 
 /// One run of an experiment: waits for the steady state, injects the method's faults on time while
 /// watching the abort conditions, then undoes everything and checks the result.
@@ -26,9 +30,6 @@ public final class ExperimentRun {
   private static final Duration STEADY_WITHIN = Duration.ofSeconds(60);
   private static final Duration LOOK = Duration.ofSeconds(3);
   private static final Duration CONTINUOUS_WINDOW = Duration.ofSeconds(5);
-
-  /// Time for a daemon to start, join and catch up.
-  private static final Duration QUORUM_WITHIN = Duration.ofSeconds(30);
 
   private static final Duration JUDGE_WITHIN = Duration.ofSeconds(40);
   private static final long TICK_NANOS = Duration.ofMillis(200).toNanos();
@@ -45,6 +46,10 @@ public final class ExperimentRun {
   private final CountDownLatch stop = new CountDownLatch(1);
   private long recoveredMillis = -1;
   private long gapMillis;
+  private long faultsNanos;
+  private String unrecovered = "";
+  private List<Lane> lanes = List.of();
+  private Optional<Ledger> ledger = Optional.empty();
 
   /// @param directory an existing directory for the record
   public ExperimentRun(
@@ -75,16 +80,25 @@ public final class ExperimentRun {
     try (var journal =
             new ExperimentJournal(directory.resolve("timeline.jsonl"), screen, nanoTime);
         var history = OperationHistory.to(directory.resolve("history.jsonl"))) {
-      var watching = ExperimentMonitor.start(cluster, experiment, journal, nanoTime);
+      var own = ExperimentLoad.services(cluster);
+      var watching =
+          ExperimentMonitor.start(cluster, experiment.method(), it -> it.startsWith(own), journal);
       End end;
       long acknowledged;
       try (watching) {
         journal.say("%s (seed %d)".formatted(experiment.title(), experiment.seed()));
         var load = ExperimentLoad.start(cluster, experiment, history, nanoTime);
         try (load;
+            var visitors =
+                new Visitors(cluster, experiment.workload().visitorsPerSecond(), nanoTime);
             var steady =
-                new SteadyState(cluster, experiment.steadyState(), load, watching, nanoTime)) {
-          end = run(journal, watching, load, steady);
+                new SteadyState(
+                    cluster, experiment.steadyState(), load, watching, visitors, nanoTime)) {
+          var stage = Stage.of(cluster, journal, visitors, experiment.guard(), experiment.seed());
+          end = run(stage, watching, load, steady);
+          if (!injectors.isEmpty()) {
+            lanes = ApplicationWatch.lanes(visitors, journal, faultsNanos);
+          }
           end = judge(end, journal, watching, load, history);
         }
         acknowledged = load.workload().acknowledged();
@@ -108,27 +122,32 @@ public final class ExperimentRun {
           WorkloadWriteStats.of(history.operations(), journal.beginNanos()),
           watching.unconverged(),
           verdicts,
-          journal.lines());
+          journal.lines(),
+          lanes,
+          List.of());
     }
   }
 
-  private End run(
-      ExperimentJournal journal,
-      ExperimentMonitor watching,
-      ExperimentLoad load,
-      SteadyState steady)
+  private End run(Stage stage, ExperimentMonitor watching, ExperimentLoad load, SteadyState steady)
       throws InterruptedException {
+    var journal = stage.journal();
+    try {
+      if (experiment.ledger().isPresent()) {
+        ledger = Optional.of(Ledger.start(stage.visitors(), experiment.ledger().get()));
+      }
+    } catch (IOException e) {
+      return new End(Outcome.NOT_STEADY, String.valueOf(e.getMessage()));
+    }
     var gate = awaitSteady(steady, journal, watching, STEADY_WITHIN);
     if (gate.isPresent()) {
       return gate.get();
     }
     journal.say("the cluster is in its steady state");
     load.workload().takeLongestGap();
-    var quorum =
-        new QuorumGuard(new ApiManagerStates(cluster), !experiment.guard().anyManagers(), nanoTime);
+    watching.beginFaults();
+    faultsNanos = nanoTime.getAsLong();
     for (var entry : plan.entries()) {
-      var injector =
-          new FaultInjector(cluster, entry, experiment, journal, quorum, QUORUM_WITHIN, stop);
+      var injector = new FaultInjector(stage, entry, stop);
       injectors.add(injector);
       injector.start();
     }
@@ -150,37 +169,44 @@ public final class ExperimentRun {
     try {
       cluster.await(ClusterCondition.ready(), experiment.convergeWithin());
     } catch (IOException e) {
-      return new End(Outcome.FAILED, "not well again: " + e.getMessage());
+      return unwell(String.valueOf(e.getMessage()));
     }
     var left = experiment.convergeWithin().minusMillis(journal.nowMillis() - begin).plus(LOOK);
     var after = awaitSteady(steady, journal, watching, left);
     if (after.isPresent()) {
-      return after.get().outcome() == Outcome.NOT_STEADY
-          ? new End(Outcome.FAILED, "not well again: " + after.get().why())
-          : after.get();
+      return after.get().outcome() == Outcome.NOT_STEADY ? unwell(after.get().why()) : after.get();
     }
     recoveredMillis = Math.max(0, journal.nowMillis() - begin - LOOK.toMillis());
     journal.say("the cluster is well again");
     return new End(Outcome.PASSED, "all checks held");
   }
 
+  private End unwell(String why) {
+    unrecovered = ": " + why;
+    return new End(Outcome.FAILED, "not well again: " + why);
+  }
+
   /// Waits until all hypotheses hold for a while and all services have converged.
   private Optional<End> awaitSteady(
       SteadyState steady, ExperimentJournal journal, ExperimentMonitor watching, Duration within) {
-    var limit = nanoTime.getAsLong() + within.toNanos();
+    var begin = nanoTime.getAsLong();
+    var limit = begin + within.toNanos();
     List<String> broken;
     do {
-      var since = nanoTime.getAsLong();
-      while (nanoTime.getAsLong() - since < LOOK.toNanos()) {
+      do {
         picture(journal, watching);
         if (interrupts.await(TICK_NANOS)) {
           return Optional.of(new End(Outcome.INTERRUPTED, "ended by hand"));
         }
-      }
-      broken = new ArrayList<>(steady.broken(since, false));
-      if (!watching.missing().isEmpty()) {
-        broken.add(watching.missing());
-      }
+      } while (nanoTime.getAsLong() - begin < LOOK.toNanos());
+      var since = nanoTime.getAsLong() - LOOK.toNanos();
+      var writes = ledger.map(it -> it.writes().trouble(since)).orElse("");
+      // The run's own services begin without tasks, and never crash.
+      var missing = injectors.isEmpty() ? watching.missing() : watching.missingSince(since);
+      broken =
+          Stream.concat(steady.broken(since, false).stream(), Stream.of(writes, missing))
+              .filter(what -> !what.isEmpty())
+              .toList();
       if (broken.isEmpty()) {
         return Optional.empty();
       }
@@ -207,7 +233,8 @@ public final class ExperimentRun {
         journal.say("abort: %s; all faults are being undone".formatted(reached.get()));
         return Optional.of(new End(Outcome.ABORTED, reached.get()));
       }
-      var broken = steady.broken(nanoTime.getAsLong() - CONTINUOUS_WINDOW.toNanos(), true);
+      var since = nanoTime.getAsLong() - CONTINUOUS_WINDOW.toNanos();
+      var broken = steady.broken(Math.max(since, faultsNanos - LOOK.toNanos()), true);
       if (!broken.isEmpty()) {
         journal.say("broken: %s; all faults are being undone".formatted(broken.getFirst()));
         return Optional.of(new End(Outcome.FAILED, String.join("; ", broken)));
@@ -267,6 +294,9 @@ public final class ExperimentRun {
           .or(() -> converged(check))
           .ifPresent(verdicts::add);
     }
+    experiment.outageMax().ifPresent(limit -> verdicts.add(ApplicationWatch.outage(lanes, limit)));
+    ledger.map(ApplicationWatch::ledger).ifPresent(verdicts::add);
+    lanes.forEach(lane -> journal.say(lane.summary()));
     for (var verdict : verdicts) {
       journal.say("%s: %s %s".formatted(verdict.check(), verdict.verdict(), verdict.text()));
     }
@@ -305,7 +335,7 @@ public final class ExperimentRun {
             : new Judged(
                 check.verdict(),
                 "violated",
-                "not within " + TimeFormat.of(experiment.convergeWithin())));
+                "not within " + TimeFormat.of(experiment.convergeWithin()) + unrecovered));
   }
 
   private static Judged judged(Verdict verdict) {
@@ -325,7 +355,7 @@ public final class ExperimentRun {
   private End conclude(End end) {
     var violated = of("violated");
     if (!violated.isEmpty() && end.outcome() != Outcome.ABORTED) {
-      return new End(Outcome.FAILED, String.join(", ", violated) + " does not hold");
+      return new End(Outcome.FAILED, String.join(", ", violated) + " does not hold" + unrecovered);
     }
     if (end.outcome() != Outcome.PASSED) {
       return end;

@@ -9,7 +9,10 @@ import dev.skein.chaos.lab.ChaosNode;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.SplittableRandom;
 import java.util.concurrent.CountDownLatch;
@@ -18,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /// One step of a method: waits for its time, injects the fault, and undoes it at its end. Each step
 /// has its own thread, so that a slow undo delays no other step.
-final class FaultInjector {
+public final class FaultInjector {
 
   private static final Duration LEADER_WITHIN = Duration.ofSeconds(15);
   private static final String WAITS_FOR_MANAGERS = "waits for managers";
@@ -28,51 +31,50 @@ final class FaultInjector {
 
   private static final Duration LOOK_AGAIN = Duration.ofMillis(200);
 
+  private final Stage stage;
   private final ChaosCluster cluster;
   private final ExperimentPlan.Entry entry;
-  private final Experiment experiment;
   private final ExperimentJournal journal;
   private final QuorumGuard quorum;
-  private final Duration quorumWithin;
   private final CountDownLatch stop;
   private final Thread thread;
   private SplittableRandom random;
   private long methodMillis;
+  private boolean isAimed;
   private Targets.@Nullable Place place;
+  private volatile boolean injected;
   private volatile String state;
   private volatile String node = "";
   private volatile long beginMillis = -1;
   private volatile long endMillis = -1;
 
-  /// @param quorumWithin how long to wait until the managers can do without the node
-  /// @param stop ends all faults early when it is counted down
-  FaultInjector(
-      ChaosCluster cluster,
-      ExperimentPlan.Entry entry,
-      Experiment experiment,
-      ExperimentJournal journal,
-      QuorumGuard quorum,
-      Duration quorumWithin,
-      CountDownLatch stop) {
-    this.cluster = cluster;
+  /// @param stop ends the fault early when it is counted down
+  public FaultInjector(Stage stage, ExperimentPlan.Entry entry, CountDownLatch stop) {
+    this.stage = stage;
+    this.cluster = stage.cluster();
     this.entry = entry;
-    this.experiment = experiment;
-    this.journal = journal;
-    this.quorum = quorum;
-    this.quorumWithin = quorumWithin;
+    this.journal = stage.journal();
+    this.quorum = stage.quorum();
     this.stop = stop;
     this.random = chance();
     this.state = entry.skipped().map(why -> "skipped: " + why).orElse("waits");
     this.thread = Thread.ofPlatform().name("step-" + entry.number()).unstarted(this::run);
   }
 
+  /// Fixes the step's place before its start, instead of leaving the choice to its target.
+  public FaultInjector aimedAt(Targets.Place chosen) {
+    place = chosen;
+    isAimed = true;
+    return this;
+  }
+
   /// Each step has its own random numbers, so that skipping a step changes no other.
   private SplittableRandom chance() {
-    return new SplittableRandom(experiment.seed() * 31 + entry.number());
+    return new SplittableRandom(stage.seed() * 31 + entry.number());
   }
 
   /// Starts the step, or logs that it is skipped.
-  void start() {
+  public void start() {
     methodMillis = journal.nowMillis();
     if (entry.skipped().isPresent()) {
       journal.say("step %d %s is %s".formatted(entry.number(), label(), state));
@@ -82,13 +84,19 @@ final class FaultInjector {
   }
 
   /// Waits until the step is over.
-  void join() throws InterruptedException {
+  public void join() throws InterruptedException {
     if (entry.skipped().isEmpty()) {
       thread.join();
     }
   }
 
-  boolean isOver() {
+  /// Whether the fault has been injected, even if it has ended since.
+  public boolean wasInjected() {
+    return injected;
+  }
+
+  /// Whether the step has ended, or was never started.
+  public boolean isOver() {
     return !thread.isAlive();
   }
 
@@ -106,12 +114,19 @@ final class FaultInjector {
       }
       // A delayed fault still has its full duration.
       var end = step.lasts().plusMillis(journal.nowMillis() - methodMillis);
-      var injection = inject(step, chosen.get());
-      if (step.fault().lasting()) {
-        sleep(end);
+      var away = leaving(step, chosen.get());
+      away.forEach(stage.visitors()::avoid);
+      try {
+        var injection = inject(step, chosen.get());
+        injected = true;
+        if (step.fault().lasting()) {
+          sleep(end);
+        }
+        state = "ending";
+        injection.end();
+      } finally {
+        away.forEach(stage.visitors()::readmit);
       }
-      state = "ending";
-      injection.end();
       give(step, chosen.get());
       endMillis = journal.nowMillis();
       state = "done";
@@ -150,7 +165,7 @@ final class FaultInjector {
       if (refusal.isEmpty()) {
         return Optional.of(chosen);
       }
-      if (journal.nowMillis() - begin >= quorumWithin.toMillis()) {
+      if (journal.nowMillis() - begin >= stage.quorumWithin().toMillis()) {
         throw new NoTargetException(refusal.get());
       }
       if (!state.equals(WAITS_FOR_MANAGERS) && journal.nowMillis() - begin > UNTOLD.toMillis()) {
@@ -161,6 +176,31 @@ final class FaultInjector {
         return Optional.empty();
       }
     }
+  }
+
+  /// The nodes through which no visitor can expect an answer during the fault.
+  private List<String> leaving(Experiment.Step step, ChaosNode chosen) {
+    return switch (step.fault().effect(step.options())) {
+      case NODE_STAYS -> List.of();
+      case NODE_LEAVES -> List.of(chosen.name());
+      case ALL_NODES_LEAVE -> cluster.nodes().stream().map(ChaosNode::name).toList();
+    };
+  }
+
+  /// The step's options, with the task and the service that its target has led to.
+  private Map<String, String> options(Experiment.Step step) {
+    var options = new LinkedHashMap<>(step.options());
+    var found = place;
+    if (found != null && !found.task().isEmpty()) {
+      var known = Map.of("task", found.task(), "service", found.service());
+      for (var option : step.fault().options()) {
+        var value = known.get(option.name());
+        if (value != null && options.getOrDefault(option.name(), "").isEmpty()) {
+          options.put(option.name(), value);
+        }
+      }
+    }
+    return options;
   }
 
   private void give(Experiment.Step step, ChaosNode member) {
@@ -180,8 +220,7 @@ final class FaultInjector {
                 node,
                 step.target().kind() == TargetSelector.Kind.NAMED ? "" : " (" + step.target() + ")",
                 step.options().isEmpty() ? "" : " " + step.options()));
-    var site =
-        new FaultTarget(cluster, chosen, step.options(), experiment.guard().deadman(), random);
+    var site = new FaultTarget(cluster, chosen, options(step), stage.deadman(), random);
     try {
       return step.fault().inject(step.fault().lasting() ? site.lasting(step.lasts()) : site);
     } catch (NoTargetException e) {
@@ -192,6 +231,9 @@ final class FaultInjector {
   }
 
   private ChaosNode choose(TargetSelector target) throws IOException {
+    if (isAimed) {
+      return any(List.of(Objects.requireNonNull(place).node()));
+    }
     return switch (target.kind()) {
       case LEADER -> any(List.of(cluster.leader(LEADER_WITHIN)));
       case FOLLOWER -> any(cluster.followers(LEADER_WITHIN));
@@ -237,7 +279,7 @@ final class FaultInjector {
   }
 
   /// The step's record so far.
-  Bar bar() {
+  public Bar bar() {
     var step = entry.step();
     var end = endMillis >= 0 || beginMillis < 0 ? endMillis : journal.nowMillis();
     return new Bar(

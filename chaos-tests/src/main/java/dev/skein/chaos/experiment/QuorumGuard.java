@@ -19,7 +19,7 @@ import java.util.stream.Collectors;
 /// alone can't: it ignores managers that fail or are slow to recover during the run.
 ///
 /// Thread-safe.
-final class QuorumGuard {
+public final class QuorumGuard {
 
   /// A manager that can't be asked counts as hurt for this long after its fault's end, because the
   /// leader's view of it may still be outdated.

@@ -1,12 +1,17 @@
 package dev.skein.chaos.experiment;
 
 import static dev.skein.chaos.experiment.ReportPage.text;
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.toList;
 
+import dev.skein.common.text.UserText;
+import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 
-/// The chart of a report: lanes for faults, leaders and services that lack tasks, and the latency
-/// of writes, on one time axis. Pure.
+/// The chart of a report: lanes for faults, visitors, leaders and services that lack tasks, and the
+/// latency of writes, on one time axis. Pure.
 final class ReportChart {
 
   private static final int TOP = 10;
@@ -16,6 +21,7 @@ final class ReportChart {
   private static final int LANE = 24;
   private static final int LATENCY_HEIGHT = 180;
   private static final int GAP = 18;
+  private static final int LABEL_CHARS_MAX = 28;
   private static final int COLORS = 6;
   private static final List<Integer> TICK_SECONDS =
       List.of(1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_800);
@@ -30,17 +36,21 @@ final class ReportChart {
   }
 
   String svg() {
-    y += LANE * (run.faults().size() + 2) + 2 * GAP + LATENCY_HEIGHT + 12;
+    y += LANE * (faultLanes().size() + run.visitors().size() + 2) + GAP;
+    y += run.isDrill() ? 0 : GAP + LATENCY_HEIGHT + 12;
     var axis = y;
     // Draw the axis first, so that its lines are behind everything else.
     axis(axis);
     y = TOP;
-    run.faults().forEach(this::fault);
+    faultLanes().forEach(this::faults);
     y += GAP;
+    run.visitors().forEach(this::visitors);
     leaders();
     converged();
-    y += GAP;
-    latency();
+    if (!run.isDrill()) {
+      y += GAP;
+      latency();
+    }
     var height = axis + 34;
     return "<svg viewBox=\"0 0 %d %d\" role=\"img\" aria-label=\"timeline of the run\">%n%s</svg>"
         .formatted(WIDTH, height, out);
@@ -73,8 +83,33 @@ final class ReportChart {
     add("</g>");
   }
 
+  /// A drill's faults never overlap, so those of one kind share a lane.
+  private Collection<List<ExperimentRecord.Bar>> faultLanes() {
+    return run.isDrill()
+        ? run.faults().stream()
+            .filter(bar -> bar.beginMillis() >= 0)
+            .collect(groupingBy(ExperimentRecord.Bar::fault, LinkedHashMap::new, toList()))
+            .values()
+        : run.faults().stream().map(List::of).toList();
+  }
+
+  private void faults(List<ExperimentRecord.Bar> bars) {
+    var first = bars.getFirst();
+    label(first.fault() + (run.isDrill() || first.node().isEmpty() ? "" : " " + first.node()));
+    bars.forEach(this::fault);
+    y += LANE;
+  }
+
+  private void visitors(ExperimentRecord.Lane lane) {
+    label(UserText.shortened(lane.probe().replaceFirst("https?://", ""), LABEL_CHARS_MAX));
+    for (var gap : lane.gaps()) {
+      var length = TimeFormat.seconds(gap.toMillis() - gap.fromMillis());
+      bar(gap.fromMillis(), gap.toMillis(), "silent", lane.probe() + ": " + gap.what(), length);
+    }
+    y += LANE;
+  }
+
   private void fault(ExperimentRecord.Bar bar) {
-    label(bar.fault() + (bar.node().isEmpty() ? "" : " " + bar.node()));
     if (bar.beginMillis() < 0) {
       write("skipped", LEFT + 6, y + LANE - 8, bar.state());
     } else {
@@ -87,10 +122,9 @@ final class ReportChart {
                   bar.fault(),
                   bar.node(),
                   TimeFormat.since(bar.beginMillis()),
-                  ReportPage.seconds(bar.endMillis() - bar.beginMillis())),
-          bar.fault());
+                  TimeFormat.seconds(bar.endMillis() - bar.beginMillis())),
+          run.isDrill() ? bar.node() : bar.fault());
     }
-    y += LANE;
   }
 
   private void leaders() {

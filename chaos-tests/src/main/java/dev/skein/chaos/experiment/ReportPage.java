@@ -2,7 +2,6 @@ package dev.skein.chaos.experiment;
 
 import dev.skein.chaos.experiment.ExperimentRecord.Judged;
 import dev.skein.host.jvm.ClassResources;
-import java.util.Locale;
 
 /// A run as a single HTML file, without scripts or network access. Pure, except that the page's
 /// frame is a resource.
@@ -19,7 +18,10 @@ public final class ReportPage {
         .replace("@OUTCOME@", run.outcome().name())
         .replace("@CLASS@", run.outcome() == ExperimentRecord.Outcome.PASSED ? "held" : "violated")
         .replace("@WHY@", text(run.why()))
-        .replace("@FIGURES@", figures(run))
+        .replace("@KIND@", run.isDrill() ? "drill" : "experiment")
+        .replace("@FIGURES@", run.isDrill() ? drillFigures(run) : figures(run))
+        .replace("@COSTS@", costs(run))
+        .replace("@VISITORS@", visitors(run))
         .replace("@CHART@", new ReportChart(run).svg())
         .replace("@FAULTS@", faults(run))
         .replace("@VERDICTS@", verdicts(run))
@@ -41,22 +43,72 @@ public final class ReportPage {
     var unknown = run.writes().stream().mapToInt(ExperimentRecord.Second::unknown).sum();
     return figure("operations acknowledged", "%,d".formatted(run.acknowledged()))
         + figure("writes of unknown outcome", "%,d".formatted(unknown))
-        + figure("longest write gap", seconds(run.writeGapMillis()))
+        + figure("longest write gap", TimeFormat.seconds(run.writeGapMillis()))
         + figure(
             "well again after the last fault",
-            run.recoveredMillis() < 0 ? "never" : seconds(run.recoveredMillis()))
+            run.recoveredMillis() < 0 ? "never" : TimeFormat.seconds(run.recoveredMillis()))
         + figure("leaders", Integer.toString(run.leaders().size()))
         + figure("seed", Long.toString(run.seed()));
+  }
+
+  private static String drillFigures(ExperimentRecord run) {
+    var rows = run.costs().stream().filter(FaultCost::isMeasured).toList();
+    var good = rows.stream().filter(row -> row.verdict() == FaultCost.Verdict.GOOD).count();
+    var longest = rows.stream().mapToLong(FaultCost::outageMillis).max().orElse(0);
+    var lost =
+        rows.stream().mapToLong(FaultCost::lost).filter(count -> count >= 0).boxed().toList();
+    return figure("faults injected", rows.size() + " of " + run.costs().size())
+        + figure("good rows", good + " of " + rows.size())
+        + figure("longest outage", longest == 0 ? "none" : TimeFormat.seconds(longest))
+        + figure(
+            "failed requests", "%,d".formatted(rows.stream().mapToInt(FaultCost::failed).sum()))
+        + figure(
+            "lost writes",
+            lost.isEmpty() ? "not counted" : "%,d".formatted(lost.stream().reduce(0L, Long::sum)));
+  }
+
+  private static String costs(ExperimentRecord run) {
+    var html = new StringBuilder("<tr><th>Fault</th><th>Verdict</th>");
+    FaultCost.HEADINGS.forEach(heading -> html.append("<th>" + heading + "</th>"));
+    html.append("</tr>\n");
+    for (var row : run.costs()) {
+      html.append(
+          "<tr><td>%s</td><td class=\"%s\">%2$s</td>"
+              .formatted(text(row.title()), row.verdict().word()));
+      row.cells().forEach(cell -> html.append("<td class=\"number\">" + text(cell) + "</td>"));
+      html.append("</tr>\n");
+      if (!row.why().isEmpty()) {
+        html.append("<tr class=\"mend\"><td colspan=\"7\">%s</td></tr>%n".formatted(mend(row)));
+      }
+    }
+    return html.toString();
+  }
+
+  private static String mend(FaultCost row) {
+    var html = new StringBuilder("<p>" + text(row.why()));
+    if (!row.person().isEmpty()) {
+      html.append("; a person would have to " + text(row.person()));
+    }
+    if (!row.listed().isEmpty()) {
+      html.append("; the cluster listed " + text(String.join(", ", row.listed())));
+    }
+    html.append("</p>");
+    if (!row.compose().isEmpty()) {
+      html.append("<pre>" + text(String.join("\n", row.compose())) + "</pre>");
+    }
+    row.advice().forEach(advice -> html.append("<p>" + text(advice) + "</p>"));
+    return html.toString();
+  }
+
+  private static String visitors(ExperimentRecord run) {
+    var html = new StringBuilder();
+    run.visitors().forEach(lane -> html.append("<li>%s</li>%n".formatted(text(lane.summary()))));
+    return html.toString();
   }
 
   private static String figure(String label, String value) {
     return "<div class=\"figure\"><b>%s</b><span>%s</span></div>%n"
         .formatted(text(value), text(label));
-  }
-
-  /// Formats milliseconds for people.
-  static String seconds(long millis) {
-    return millis < 1_000 ? millis + " ms" : String.format(Locale.ROOT, "%.1f s", millis / 1000.0);
   }
 
   private static String faults(ExperimentRecord run) {

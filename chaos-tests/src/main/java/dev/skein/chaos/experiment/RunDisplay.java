@@ -1,5 +1,6 @@
 package dev.skein.chaos.experiment;
 
+import dev.skein.common.text.UserText;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.function.IntFunction;
@@ -26,12 +27,12 @@ public final class RunDisplay {
   /// Prints a permanent line.
   public synchronized void line(String text) {
     erase();
-    out.println(text);
+    out.println(UserText.lines(text));
     out.flush();
   }
 
   /// On a terminal, draws the picture that a function makes for its width.
-  synchronized void draw(IntFunction<List<String>> forColumns) {
+  public synchronized void draw(IntFunction<List<String>> forColumns) {
     if (!terminal) {
       return;
     }
@@ -45,7 +46,7 @@ public final class RunDisplay {
   }
 
   /// Removes the picture.
-  synchronized void erase() {
+  public synchronized void erase() {
     if (drawn > 0) {
       out.print("\033[%dA".formatted(drawn) + CLEAR_BELOW);
       drawn = 0;

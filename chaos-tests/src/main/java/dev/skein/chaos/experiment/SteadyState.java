@@ -5,11 +5,16 @@ import dev.skein.chaos.experiment.Experiment.Hypothesis;
 import dev.skein.chaos.experiment.Experiment.Probe;
 import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.lab.MeshProbe;
+import dev.skein.chaos.probe.AppProbe;
+import dev.skein.chaos.probe.Reply;
+import dev.skein.chaos.probe.VisitorStream;
+import dev.skein.chaos.probe.Visitors;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.LongSupplier;
 
@@ -22,12 +27,14 @@ final class SteadyState implements AutoCloseable {
   private final ExperimentLoad load;
   private final ExperimentMonitor watching;
   private final Map<Integer, MeshProbe> meshes = new HashMap<>();
+  private final Map<AppProbe, VisitorStream> streams = new HashMap<>();
 
   SteadyState(
       ChaosCluster cluster,
       List<Hypothesis> hypotheses,
       ExperimentLoad load,
       ExperimentMonitor watching,
+      Visitors visitors,
       LongSupplier nanoTime) {
     this.hypotheses = hypotheses;
     this.load = load;
@@ -37,6 +44,7 @@ final class SteadyState implements AutoCloseable {
         meshes.computeIfAbsent(
             hypothesis.port(), port -> MeshProbe.start(cluster, port, HTTP_PAUSE, nanoTime));
       }
+      hypothesis.request().ifPresent(probe -> streams.computeIfAbsent(probe, visitors::add));
     }
   }
 
@@ -69,7 +77,21 @@ final class SteadyState implements AutoCloseable {
               ? Optional.of("leader_known: none for " + watching.withoutLeader().toSeconds() + " s")
               : Optional.empty();
       case HTTP -> http(hypothesis, since);
+      case URL, TCP, COMMAND -> visits(hypothesis, since);
     };
+  }
+
+  private Optional<String> visits(Hypothesis hypothesis, long since) {
+    var stream = Objects.requireNonNull(streams.get(hypothesis.request().orElseThrow()));
+    var trouble = stream.trouble(since);
+    if (!trouble.isEmpty()) {
+      return Optional.of(trouble);
+    }
+    var times =
+        stream.since(since).stream()
+            .filter(visit -> visit.kind() == Reply.Kind.GOOD)
+            .map(visit -> visit.endNanos() - visit.beginNanos());
+    return slow(stream.label(), times.sorted().toList(), hypothesis.p99());
   }
 
   private Optional<String> http(Hypothesis hypothesis, long since) {

@@ -72,7 +72,9 @@ public final class YamlField {
   public Map<String, YamlField> fields(String... known) {
 
     if (!(node instanceof MappingNode mapping)) {
-      wrong("%s: must be a mapping of %s".formatted(name, String.join(", ", known)));
+      wrong(
+          "%s: must be a mapping%s"
+              .formatted(name, known.length == 0 ? "" : " of " + String.join(", ", known)));
       return fields;
     }
     var possible = Set.of(known);
@@ -124,6 +126,20 @@ public final class YamlField {
       return Optional.empty();
     }
     return Optional.of(value);
+  }
+
+  /// As [#text], for a value that no message may quote.
+  Optional<String> secret(int charsMax) {
+    if (node instanceof ScalarNode scalar
+        && (scalar.getValue().isBlank() || scalar.getValue().length() > charsMax)) {
+      wrong("%s: must have 1 to %d characters".formatted(name, charsMax));
+      return Optional.empty();
+    }
+    return text(charsMax);
+  }
+
+  boolean isList() {
+    return node instanceof SequenceNode;
   }
 
   /// A whole number.
@@ -211,10 +227,18 @@ public final class YamlField {
 
   /// Whether this is a mapping with the field.
   public boolean has(String field) {
-    return node instanceof MappingNode mapping
-        && mapping.getValue().stream()
-            .anyMatch(
-                each ->
-                    each.getKeyNode() instanceof ScalarNode key && key.getValue().equals(field));
+    return peek(field).node != null;
+  }
+
+  /// A field of this mapping, before the allowed fields are known.
+  YamlField peek(String field) {
+    if (node instanceof MappingNode mapping) {
+      for (var each : mapping.getValue()) {
+        if (each.getKeyNode() instanceof ScalarNode key && key.getValue().equals(field)) {
+          return new YamlField(name + "." + field, each.getValueNode(), problems);
+        }
+      }
+    }
+    return new YamlField(field, null, problems);
   }
 }

@@ -1,9 +1,12 @@
 package dev.skein.chaos.probe;
 
+import dev.skein.chaos.lab.ChaosCluster;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListSet;
@@ -11,6 +14,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Writes numbers into an application, and counts those that were acknowledged and are no longer
 /// listed. The numbers have nine digits, so that a list may be any text. Thread-safe.
@@ -34,11 +38,19 @@ public final class Ledger {
   private final Set<Long> kept = new ConcurrentSkipListSet<>();
   private final AtomicLong acknowledged = new AtomicLong();
 
+  private volatile @Nullable VisitorStream writes;
+
   /// A ledger's two requests.
   ///
   /// @param write has [AppProbe#NUMBER]; a good answer acknowledges the number
   /// @param list answers with all numbers that the application has
-  public record Requests(AppProbe write, AppProbe list) {}
+  public record Requests(AppProbe write, AppProbe list) {
+
+    /// As [AppProbe#unknownNode].
+    public Optional<String> unknownNode(ChaosCluster cluster) {
+      return write.unknownNode(cluster).or(() -> list.unknownNode(cluster));
+    }
+  }
 
   private Ledger(ProbeClient client, AppProbe list) {
     this.client = client;
@@ -51,13 +63,19 @@ public final class Ledger {
   public static Ledger start(Visitors visitors, Requests requests) throws IOException {
     var ledger = new Ledger(visitors.client(), requests.list());
     var last = ledger.listed().stream().filter(number -> number < EARLIER_MAX).max(Long::compareTo);
-    visitors.add(requests.write(), WRITES, last.orElse(FIRST) + 1, ledger::acknowledge);
+    ledger.writes =
+        visitors.add(requests.write(), WRITES, last.orElse(FIRST) + 1, ledger::acknowledge);
     return ledger;
   }
 
   private void acknowledge(long number) {
     kept.add(number);
     acknowledged.incrementAndGet();
+  }
+
+  /// The visitors that write.
+  public VisitorStream writes() {
+    return Objects.requireNonNull(writes);
   }
 
   /// The number of acknowledged writes so far.

@@ -56,6 +56,18 @@ public record ManagerObserver(ManagerEndpoint manager, int answerSeconds, LongSu
   ///
   /// @param included selects services by name
   public ClusterSnapshot snapshot(Predicate<String> included) throws IOException {
+    return snapshotOf(service -> included.test(Json.text(service, "Spec.Name")));
+  }
+
+  /// The services whose tasks should keep running, which are all but the jobs, with their tasks.
+  public ClusterSnapshot standing() throws IOException {
+    return snapshotOf(
+        service ->
+            Json.at(service, "Spec.Mode.ReplicatedJob") == null
+                && Json.at(service, "Spec.Mode.GlobalJob") == null);
+  }
+
+  private ClusterSnapshot snapshotOf(Predicate<JsonElement> included) throws IOException {
     try (var client = manager.client(answerSeconds)) {
       var nanos = nanoTime.getAsLong();
       var services = services(client, included);
@@ -69,12 +81,12 @@ public record ManagerObserver(ManagerEndpoint manager, int answerSeconds, LongSu
     }
   }
 
-  private static List<ServiceView> services(EngineClient client, Predicate<String> included)
+  private static List<ServiceView> services(EngineClient client, Predicate<JsonElement> included)
       throws IOException {
     List<ServiceView> services = new ArrayList<>();
     for (var json : client.list("/services?status=true")) {
       var name = Json.text(json, "Spec.Name");
-      if (included.test(name)) {
+      if (included.test(json)) {
         services.add(
             new ServiceView(
                 Json.text(json, "ID"),

@@ -68,7 +68,7 @@ class ExperimentReaderTest {
             verify: [linearizable, no_lost_ack, converged<30s]
             """);
     assertThat(experiment.seed()).isEqualTo(42);
-    assertThat(experiment.workload()).isEqualTo(new Load(6, 50, 60, 3, 4));
+    assertThat(experiment.workload()).isEqualTo(new Load(6, 50, 60, 3, 4, 10));
     assertThat(experiment.steadyState())
         .extracting(Experiment.Hypothesis::probe, Experiment.Hypothesis::mode)
         .containsExactly(
@@ -94,7 +94,7 @@ class ExperimentReaderTest {
   @Test
   void theSmallestFileHasGoodDefaults() {
     var experiment = good(SMALLEST);
-    assertThat(experiment.workload()).isEqualTo(new Load(4, 20, 40, 2, 3));
+    assertThat(experiment.workload()).isEqualTo(new Load(4, 20, 40, 2, 3, 10));
     assertThat(experiment.guard().anyManagers()).isFalse();
     assertThat(experiment.method().getFirst().lasts()).isEqualTo(Duration.ofSeconds(10));
   }

@@ -6,6 +6,7 @@ import dev.skein.chaos.experiment.QuorumGuardTest.FakeSight;
 import dev.skein.chaos.fault.Fault;
 import dev.skein.chaos.host.HostCluster;
 import dev.skein.chaos.host.HostNode;
+import dev.skein.chaos.probe.Visitors;
 import dev.skein.testcluster.Await;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
@@ -54,19 +55,11 @@ class FaultInjectorTest {
             TargetSelector.of(target).orElseThrow(),
             Duration.ofSeconds(30),
             Map.of());
+    var cluster = HostCluster.told(nodes, directory);
+    var visitors = new Visitors(cluster, 1, System::nanoTime);
     return new FaultInjector(
-        HostCluster.told(nodes, directory),
+        new Stage(cluster, journal, visitors, quorum, Duration.ZERO, 1, Duration.ofMinutes(2)),
         new ExperimentPlan.Entry(number, step, Optional.empty()),
-        ExperimentReaderTest.good(
-            """
-            apiVersion: chaos/v1
-            title: Steps
-            method:
-              - {at: 1s, fault: kill, target: leader}
-            """),
-        journal,
-        quorum,
-        Duration.ZERO,
         stop);
   }
 

@@ -10,6 +10,7 @@ import dev.skein.chaos.experiment.ExperimentRecord.Second;
 import dev.skein.chaos.experiment.ExperimentRecord.Span;
 import dev.skein.chaos.experiment.ExperimentRecord.TimelineEntry;
 import java.io.StringReader;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
@@ -42,7 +43,21 @@ class ReportPageTest {
         List.of(new Second(0, 10, 0, 2.5, 40), new Second(1, 0, 3, 0, 0)),
         List.of(new Span(4_000, 6_000, "chaos-1: 1 of 2 run")),
         List.of(new Judged("watch", "violated", "a gap\nat <5>")),
-        List.of(new TimelineEntry(3_000, "kill at m1 (leader)")));
+        List.of(new TimelineEntry(3_000, "kill at m1 (leader)")),
+        List.of(),
+        List.of());
+  }
+
+  @Test
+  void aRecordOfAnEarlierReleaseIsShown() throws Exception {
+    var store = new ExperimentStore(directory);
+    var id = store.create("Old", ZonedDateTime.of(2026, 1, 2, 3, 4, 5, 0, ZoneOffset.UTC));
+    store.write(run(id));
+    var file = store.directory(id).resolve("run.json");
+    var old = Files.readString(file).replace(",\"visitors\":[],\"costs\":[]", "");
+    assertThat(old).doesNotContain("visitors", "costs");
+    Files.writeString(file, old);
+    assertThat(ReportPage.of(store.read(id))).isEqualTo(ReportPage.of(run(id)));
   }
 
   @Test

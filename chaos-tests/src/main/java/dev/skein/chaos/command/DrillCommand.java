@@ -1,0 +1,156 @@
+package dev.skein.chaos.command;
+
+import dev.skein.chaos.drill.DerivedProbes;
+import dev.skein.chaos.drill.Drill;
+import dev.skein.chaos.drill.DrillPlan;
+import dev.skein.chaos.drill.DrillPreview;
+import dev.skein.chaos.drill.DrillSettings;
+import dev.skein.chaos.drill.DrilledStack;
+import dev.skein.chaos.drill.PlanFile;
+import dev.skein.chaos.drill.WeakPoint;
+import dev.skein.chaos.experiment.Experiment.Guard;
+import dev.skein.chaos.experiment.FileProblem;
+import dev.skein.chaos.experiment.JUnitReport;
+import dev.skein.chaos.experiment.ProbeFile;
+import dev.skein.chaos.lab.ChaosCluster;
+import dev.skein.chaos.probe.AppProbe;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.UsageException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/// `skein chaos drill`
+final class DrillCommand {
+
+  private DrillCommand() {}
+
+  static Leaf leaf() {
+    return Leaf.of(
+            "[OPTIONS] STACK",
+            "Kill a task of each of a stack's services, and stall, cut off, drain and kill each of"
+                + " its nodes. Show what each fault costs its visitors, and which line of the"
+                + " Compose file would mend that. It exits with 1 if the stack does not recover,"
+                + " loses a write of the ledger or exceeds --max-outage. With --host, only nodes"
+                + " with the label chaos.allowed may be hurt. ^C ends all faults.")
+        .flags(
+            Flag.bool(
+                "dry-run", "List the single points of failure and the faults; inject nothing"),
+            Flag.bool("print-plan", "Print the drill as the file of an experiment; inject nothing"),
+            Flag.duration("max-outage", "How long a fault may leave visitors without an answer"),
+            Flag.string("probes", "file", "Take probes and a ledger from this file"),
+            Flag.bool(
+                "accept-data-loss", "Outside a local cluster, also hit tasks that write data"),
+            Flag.list("via", "host", "Ask this manager too, besides that of --host"),
+            Flag.string("report", "file", "Write a report as one HTML file"),
+            Flag.string("junit", "file", "Write the result as JUnit XML"))
+        .examples(
+            "skein chaos drill --dry-run shop",
+            "skein chaos drill --report drill.html shop",
+            "skein chaos drill --max-outage 10s --junit drill.xml shop",
+            "skein chaos drill --print-plan shop > drill.yaml")
+        .does(DrillCommand::run);
+  }
+
+  private static int run(CommandContext context, Arguments arguments) throws IOException {
+    refuseBeside(arguments, "dry-run", "print-plan", "probes", "report", "junit");
+    refuseBeside(arguments, "print-plan", "probes", "report", "junit");
+    var report = RunCommands.reportFile(arguments.text("report"));
+    var junit = RunCommands.reportFile(arguments.text("junit"));
+    var outageMax =
+        Optional.ofNullable(arguments.get("max-outage", Long.class)).map(Duration::ofNanos);
+    if (outageMax.filter(Duration::isNegative).isPresent()) {
+      throw new UsageException("--max-outage can't be negative");
+    }
+    var file = probeFile(arguments.text("probes"));
+    var cluster =
+        ClusterSelector.cluster(context, Guard.DEFAULT.requireLabel(), arguments.texts("via"));
+    var stack = DrilledStack.read(cluster, arguments.argument(0));
+    var weakPoints = WeakPoint.of(cluster, stack.name());
+    var plan = DrillPlan.of(cluster, stack);
+    var mayLoseData = arguments.is("accept-data-loss") || !ClusterSelector.isNamed(context);
+    if (arguments.is("dry-run")) {
+      context.out().println(DrillPreview.weakPoints(stack.name(), weakPoints));
+      context.out().print(DrillPreview.faults(cluster, plan, mayLoseData));
+      return ExitCode.SUCCESS;
+    }
+    if (plan.isEmpty()) {
+      throw new FailureException(
+          "no service of %1$s runs; see: skein stack ps %1$s".formatted(stack.name()));
+    }
+    RunCommands.requireAlone(context, cluster);
+    var probes = probes(context, cluster, stack, file);
+    if (arguments.is("print-plan")) {
+      context.out().print(PlanFile.of(stack.name(), plan, probes, outageMax));
+      return ExitCode.SUCCESS;
+    }
+    var settings = new DrillSettings(probes, file.ledger(), outageMax, mayLoseData);
+    var run =
+        RunCommands.record(
+            context,
+            Drill.title(stack.name()),
+            (id, directory, screen) ->
+                new Drill(cluster, stack, plan, settings, screen, context.interrupts())
+                    .execute(id, directory, context.now().toEpochMilli(), context::nanoTime));
+    if (junit != null) {
+      Files.writeString(junit, JUnitReport.of(run));
+    }
+    return RunCommands.finish(context, run, report);
+  }
+
+  private static void refuseBeside(Arguments arguments, String flag, String... others)
+      throws UsageException {
+    for (var other : others) {
+      if (arguments.is(flag) && arguments.has(other)) {
+        throw new UsageException("--%s does not go with --%s".formatted(flag, other));
+      }
+    }
+  }
+
+  private static ProbeFile probeFile(@Nullable String name) throws IOException {
+    if (name == null) {
+      return ProbeFile.NONE;
+    }
+    var problems = new ArrayList<FileProblem>();
+    var file = ProbeFile.read(ExperimentCommands.text(name), problems);
+    if (!problems.isEmpty()) {
+      throw new FailureException(
+          problems.stream().map(problem -> problem.in(name)).collect(Collectors.joining("\n")));
+    }
+    return file;
+  }
+
+  private static List<AppProbe> probes(
+      CommandContext context, ChaosCluster cluster, DrilledStack stack, ProbeFile file)
+      throws IOException {
+    var unknown =
+        file.probes().stream()
+            .flatMap(probe -> probe.unknownNode(cluster).stream())
+            .findFirst()
+            .or(() -> file.ledger().flatMap(ledger -> ledger.unknownNode(cluster)));
+    if (unknown.isPresent()) {
+      throw new FailureException(unknown.get());
+    }
+    if (!file.probes().isEmpty()) {
+      return file.probes();
+    }
+    var derived = DerivedProbes.of(cluster, stack);
+    derived.warnings().forEach(context::warn);
+    if (derived.probes().isEmpty() && file.ledger().isEmpty()) {
+      throw new FailureException(
+          "no probe of %s answers, so a drill would see nothing; give probes with --probes FILE"
+              .formatted(stack.name()));
+    }
+    return derived.probes();
+  }
+}

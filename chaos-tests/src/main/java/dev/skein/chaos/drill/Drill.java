@@ -1,0 +1,234 @@
+package dev.skein.chaos.drill;
+
+import dev.skein.chaos.experiment.ApplicationWatch;
+import dev.skein.chaos.experiment.Experiment.Guard;
+import dev.skein.chaos.experiment.ExperimentJournal;
+import dev.skein.chaos.experiment.ExperimentMonitor;
+import dev.skein.chaos.experiment.ExperimentRecord;
+import dev.skein.chaos.experiment.ExperimentRecord.Bar;
+import dev.skein.chaos.experiment.ExperimentRecord.Outcome;
+import dev.skein.chaos.experiment.FaultCost;
+import dev.skein.chaos.experiment.FaultCost.Verdict;
+import dev.skein.chaos.experiment.RunDisplay;
+import dev.skein.chaos.experiment.Stage;
+import dev.skein.chaos.experiment.Targets.Place;
+import dev.skein.chaos.experiment.TimeFormat;
+import dev.skein.chaos.fault.NoTargetException;
+import dev.skein.chaos.lab.ChaosCluster;
+import dev.skein.chaos.probe.AppProbe;
+import dev.skein.chaos.probe.Ledger;
+import dev.skein.chaos.probe.Visitors;
+import dev.skein.cli.framework.Interrupts;
+import dev.skein.common.text.UserText;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/// One run of a drill: awaits the steady state, and then runs one [DrillStep] after another, until
+/// the stack fails to recover. Owned by the thread that runs it.
+public final class Drill {
+
+  private static final long TICK_NANOS = Duration.ofMillis(250).toNanos();
+
+  private final ChaosCluster cluster;
+  private final DrilledStack stack;
+  private final DrillPlan plan;
+  private final DrillSettings settings;
+  private final RunDisplay screen;
+  private final Interrupts interrupts;
+  private final List<FaultCost> rows = new ArrayList<>();
+  private final List<Bar> bars = new ArrayList<>();
+  private Optional<Ledger> ledger = Optional.empty();
+  private String current = "before the first fault";
+  private long faultsNanos;
+
+  /// A drill that has not begun.
+  public Drill(
+      ChaosCluster cluster,
+      DrilledStack stack,
+      DrillPlan plan,
+      DrillSettings settings,
+      RunDisplay screen,
+      Interrupts interrupts) {
+    this.cluster = cluster;
+    this.stack = stack;
+    this.plan = plan;
+    this.settings = settings;
+    this.screen = screen;
+    this.interrupts = interrupts;
+  }
+
+  /// The title of a stack's drill.
+  public static String title(String stack) {
+    return "Drill of " + stack;
+  }
+
+  /// Runs the drill, and returns when every fault is undone.
+  ///
+  /// @param directory an existing directory for the record
+  /// @param startedMillis Unix time of the start, for the record
+  public ExperimentRecord execute(
+      String id, Path directory, long startedMillis, LongSupplier nanoTime)
+      throws IOException, InterruptedException {
+    try (var journal =
+            new ExperimentJournal(directory.resolve("timeline.jsonl"), screen, nanoTime);
+        var monitor = ExperimentMonitor.start(cluster, List.of(), stack::has, journal);
+        var visitors = new Visitors(cluster, Visitors.RATE_DEFAULT, nanoTime)) {
+      journal.say("%s: %d faults".formatted(title(stack.name()), plan.steps().size()));
+      var stage = Stage.of(cluster, journal, visitors, Guard.DEFAULT, 1);
+      faultsNanos = journal.nanoTime();
+      DrillResult result;
+      try {
+        result = run(stage, monitor);
+      } catch (InterruptedException e) {
+        result = new DrillResult(Outcome.INTERRUPTED, "ended by hand; all faults are undone");
+      } catch (IOException e) {
+        result = new DrillResult(Outcome.UNDECIDED, String.valueOf(e.getMessage()));
+      }
+      screen.erase();
+      for (var step : plan.steps().subList(rows.size(), plan.steps().size())) {
+        rows.add(unmeasured(step, "", List.of(), Verdict.SKIPPED, "the drill had ended"));
+      }
+      var lanes =
+          bars.isEmpty()
+              ? List.<ExperimentRecord.Lane>of()
+              : ApplicationWatch.lanes(visitors, journal, faultsNanos);
+      return new ExperimentRecord(
+          id,
+          title(stack.name()),
+          stage.seed(),
+          startedMillis,
+          journal.nowMillis(),
+          result.outcome(),
+          result.why(),
+          ledger.map(Ledger::acknowledged).orElse(0L),
+          0,
+          -1,
+          List.copyOf(bars),
+          monitor.leads(),
+          List.of(),
+          monitor.unconverged(),
+          List.of(),
+          journal.lines(),
+          lanes,
+          List.copyOf(rows));
+    }
+  }
+
+  private DrillResult run(Stage stage, ExperimentMonitor monitor)
+      throws IOException, InterruptedException {
+    var journal = stage.journal();
+    settings.probes().forEach(stage.visitors()::add);
+    journal.say(
+        "probes: " + UserText.some(settings.probes().stream().map(AppProbe::label).toList(), 20));
+    try {
+      if (settings.ledger().isPresent()) {
+        ledger = Optional.of(Ledger.start(stage.visitors(), settings.ledger().get()));
+      }
+    } catch (IOException e) {
+      return new DrillResult(Outcome.NOT_STEADY, String.valueOf(e.getMessage()));
+    }
+    var recovery = Recovery.to(stage, monitor, stack);
+    var steady = journal.nanoTime() + Recovery.QUIET.toNanos();
+    var unwell =
+        await(
+            journal, () -> journal.nanoTime() < steady ? "the first answers" : recovery.missing());
+    if (!unwell.isEmpty()) {
+      return new DrillResult(Outcome.NOT_STEADY, "nothing was injected, because " + unwell);
+    }
+    if (ledger.isPresent() && !ledger.get().takeLost().isEmpty()) {
+      return new DrillResult(
+          Outcome.NOT_STEADY, "the ledger's list lacks acknowledged writes before any fault");
+    }
+    monitor.beginFaults();
+    faultsNanos = journal.nanoTime();
+    for (var step : plan.steps()) {
+      current =
+          "%d/%d %s".formatted(step.number(), plan.steps().size(), step.fault().fault().name());
+      var row = run(stage, recovery, step);
+      rows.add(row);
+      journal.say("%d/%d %s".formatted(step.number(), plan.steps().size(), row.summary()));
+      if (row.verdict() == Verdict.UNDECIDED || row.person().equals(RowJudge.REPAIR)) {
+        break;
+      }
+      if (row.isMeasured() && step.number() < plan.steps().size()) {
+        var unprotected = await(journal, recovery::unprotected);
+        if (!unprotected.isEmpty()) {
+          journal.say("the drill goes on, although " + unprotected);
+        }
+      }
+    }
+    return DrillResult.of(rows, plan.steps().size());
+  }
+
+  private FaultCost run(Stage stage, Recovery recovery, DrillPlan.Step step)
+      throws IOException, InterruptedException {
+    var guard = new StepGuard(cluster, settings.mayLoseData());
+    Place place;
+    try {
+      place = guard.find(step);
+    } catch (NoTargetException e) {
+      return unmeasured(step, "", List.of(), Verdict.SKIPPED, e.why());
+    }
+    var node = place.node().name();
+    var hit =
+        guard.hit(step.fault(), place).stream().filter(it -> stack.has(it.service())).toList();
+    var refusal = guard.refusal(step.fault(), place);
+    if (refusal.isPresent()) {
+      return unmeasured(step, node, hit, Verdict.SKIPPED, refusal.get());
+    }
+    var running = new DrillStep(stage, recovery, what -> pause(stage.journal(), what), step, place);
+    try {
+      var seen = running.run(hit, ledger);
+      if (seen.isPresent()) {
+        return new RowJudge(settings.outageMax(), stack.withData()).judge(seen.get());
+      }
+    } finally {
+      bars.add(running.injector().bar());
+    }
+    var state = running.injector().bar().state();
+    return state.startsWith("skipped: ")
+        ? unmeasured(step, node, hit, Verdict.SKIPPED, state.substring("skipped: ".length()))
+        : unmeasured(step, node, hit, Verdict.UNDECIDED, "the fault " + state);
+  }
+
+  private static FaultCost unmeasured(
+      DrillPlan.Step step, String node, List<Place> hit, Verdict verdict, String why) {
+    var replicas = hit.stream().map(Place::replica).toList();
+    return FaultCost.unmeasured(
+        step.number(),
+        step.fault().fault().name(),
+        step.target().word(),
+        node,
+        replicas,
+        verdict,
+        why);
+  }
+
+  /// Waits until nothing is missing; returns what is missing when the time is over.
+  private String await(ExperimentJournal journal, Supplier<String> missing)
+      throws InterruptedException {
+    var limit = journal.nanoTime() + DrillStep.RECOVERS_WITHIN.toNanos();
+    var what = missing.get();
+    while (!what.isEmpty() && journal.nanoTime() < limit) {
+      pause(journal, what);
+      what = missing.get();
+    }
+    return what;
+  }
+
+  private void pause(ExperimentJournal journal, String awaited) throws InterruptedException {
+    var line =
+        "%8s  %s waits for %s".formatted(TimeFormat.since(journal.nowMillis()), current, awaited);
+    screen.draw(_ -> List.of(UserText.oneLine(line)));
+    if (interrupts.await(TICK_NANOS)) {
+      journal.say("ended by hand: all faults are being undone");
+      throw new InterruptedException();
+    }
+  }
+}

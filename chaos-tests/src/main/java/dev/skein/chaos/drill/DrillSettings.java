@@ -1,0 +1,17 @@
+package dev.skein.chaos.drill;
+
+import dev.skein.chaos.probe.AppProbe;
+import dev.skein.chaos.probe.Ledger;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+
+/// What the user has chosen for a drill.
+///
+/// @param outageMax the time without an answer that a fault may cost; empty for any
+/// @param mayLoseData whether faults may hit tasks that have data
+public record DrillSettings(
+    List<AppProbe> probes,
+    Optional<Ledger.Requests> ledger,
+    Optional<Duration> outageMax,
+    boolean mayLoseData) {}

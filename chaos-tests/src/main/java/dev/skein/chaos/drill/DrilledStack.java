@@ -1,0 +1,102 @@
+package dev.skein.chaos.drill;
+
+import dev.skein.chaos.experiment.Targets;
+import dev.skein.chaos.experiment.Targets.Place;
+import dev.skein.chaos.lab.ChaosCluster;
+import dev.skein.cli.compose.convert.ConvertedStack;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.common.text.UserText;
+import dev.skein.model.vm.Vms;
+import dev.skein.proto.v1.ClusterVolume;
+import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import java.io.IOException;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/// A stack as it is before its drill.
+///
+/// @param services those that keep running, by name; no jobs
+/// @param withData the names of all the cluster's services whose tasks can lose data
+public record DrilledStack(String name, List<Service> services, Set<String> withData) {
+
+  private static final int NAMES_MAX = 10;
+
+  /// Reads a stack.
+  ///
+  /// @throws FailureException if there is none of that name
+  public static DrilledStack read(ChaosCluster cluster, String name) throws IOException {
+    var all = cluster.ask(client -> client.list("/services", Service.getDefaultInstance()));
+    var own = all.stream().filter(service -> stackOf(service).equals(name)).toList();
+    if (own.isEmpty() || name.isEmpty()) {
+      var known =
+          all.stream().map(DrilledStack::stackOf).filter(it -> !it.isEmpty()).distinct().toList();
+      throw new FailureException(
+          "there is no stack \"%s\"; %s"
+              .formatted(
+                  name,
+                  known.isEmpty()
+                      ? "deploy one: skein stack deploy"
+                      : "the stacks are " + UserText.some(known, NAMES_MAX)));
+    }
+    return new DrilledStack(
+        name,
+        own.stream()
+            .filter(service -> !isJob(service.getSpec()))
+            .sorted(Comparator.comparing(service -> service.getSpec().getName()))
+            .toList(),
+        withData(all));
+  }
+
+  /// The names of those services that have a writable mount or are virtual machines.
+  static Set<String> withData(List<Service> services) {
+    return services.stream()
+        .map(Service::getSpec)
+        .filter(DrilledStack::hasData)
+        .map(ServiceSpec::getName)
+        .collect(Collectors.toSet());
+  }
+
+  private static boolean hasData(ServiceSpec spec) {
+    return Vms.isVm(spec.getTaskTemplate())
+        || spec.getTaskTemplate().getContainerSpec().getMountsList().stream()
+            .filter(mount -> !mount.getReadOnly())
+            .anyMatch(
+                mount ->
+                    mount.getType() != MountType.MOUNT_TYPE_TMPFS
+                        && mount.getType() != MountType.MOUNT_TYPE_IMAGE);
+  }
+
+  private static String stackOf(Service service) {
+    return service.getSpec().getLabelsOrDefault(ConvertedStack.STACK_LABEL, "");
+  }
+
+  private static boolean isJob(ServiceSpec spec) {
+    return spec.getMode().hasReplicatedJob() || spec.getMode().hasGlobalJob();
+  }
+
+  /// Whether a service is one of [#services].
+  boolean has(String service) {
+    return services.stream().anyMatch(each -> each.getSpec().getName().equals(service));
+  }
+
+  /// The stack's running tasks now.
+  List<Place> running(ChaosCluster cluster) throws IOException {
+    return Targets.runningTasks(cluster).stream().filter(place -> has(place.service())).toList();
+  }
+
+  /// The stack's volumes now.
+  List<ClusterVolume> volumes(ChaosCluster cluster) throws IOException {
+    return withData.stream().noneMatch(this::has)
+        ? List.of()
+        : Targets.volumes(cluster).stream().filter(this::uses).toList();
+  }
+
+  private boolean uses(ClusterVolume volume) {
+    return volume.getReplicasList().stream()
+        .anyMatch(replica -> has(replica.substring(0, Math.max(0, replica.lastIndexOf('.')))));
+  }
+}

@@ -1,0 +1,72 @@
+package dev.skein.chaos.experiment;
+
+import dev.skein.chaos.experiment.ExperimentRecord.Judged;
+import dev.skein.chaos.experiment.ExperimentRecord.Lane;
+import dev.skein.chaos.experiment.ExperimentRecord.Span;
+import dev.skein.chaos.probe.Ledger;
+import dev.skein.chaos.probe.Outage;
+import dev.skein.chaos.probe.Visitors;
+import dev.skein.common.text.UserText;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+
+/// Turns what visitors and a ledger saw into the lanes and verdicts of a run's record.
+public final class ApplicationWatch {
+
+  private static final int NUMBERS_MAX = 5;
+
+  private ApplicationWatch() {}
+
+  /// One lane for each probe, from a time until now.
+  public static List<Lane> lanes(Visitors visitors, ExperimentJournal journal, long fromNanos) {
+    return visitors.between(fromNanos, journal.nanoTime()).stream()
+        .map(outage -> lane(outage, journal))
+        .toList();
+  }
+
+  private static Lane lane(Outage outage, ExperimentJournal journal) {
+    var gaps =
+        outage.gaps().stream()
+            .map(
+                gap ->
+                    new Span(
+                        journal.millisOf(gap.fromNanos()),
+                        journal.millisOf(gap.untilNanos()),
+                        "no answer for " + TimeFormat.seconds(gap.length().toMillis())))
+            .toList();
+    return new Lane(outage.probe(), outage.requests(), outage.failed(), outage.why(), gaps);
+  }
+
+  /// The check that no probe went without an answer for longer than a limit.
+  static Judged outage(List<Lane> lanes, Duration limit) {
+    var worst = lanes.stream().max(Comparator.comparingLong(Lane::longestMillis)).orElseThrow();
+    var longest = worst.longestMillis();
+    return new Judged(
+        "outage",
+        longest > limit.toMillis() ? "violated" : "held",
+        longest == 0
+            ? "every probe had answers throughout"
+            : "%s had no answer for %s; the limit is %s"
+                .formatted(worst.probe(), TimeFormat.seconds(longest), TimeFormat.of(limit)));
+  }
+
+  /// The check that the application lists every write that it has acknowledged.
+  static Judged ledger(Ledger ledger) {
+    try {
+      var acknowledged = ledger.acknowledged();
+      var lost = ledger.takeLost().stream().map(String::valueOf).toList();
+      return lost.isEmpty()
+          ? new Judged(
+              "ledger", "held", "all %d acknowledged writes are listed".formatted(acknowledged))
+          : new Judged(
+              "ledger",
+              "violated",
+              "%d of %d acknowledged writes are lost: %s"
+                  .formatted(lost.size(), acknowledged, UserText.some(lost, NUMBERS_MAX)));
+    } catch (IOException e) {
+      return new Judged("ledger", "undecided", String.valueOf(e.getMessage()));
+    }
+  }
+}

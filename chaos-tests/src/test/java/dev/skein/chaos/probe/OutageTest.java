@@ -1,0 +1,78 @@
+package dev.skein.chaos.probe;
+
+import static dev.skein.chaos.probe.Reply.Kind.BAD;
+import static dev.skein.chaos.probe.Reply.Kind.GOOD;
+import static dev.skein.chaos.probe.Reply.Kind.UNSEEN;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.function.LongFunction;
+import java.util.stream.LongStream;
+import org.junit.jupiter.api.Test;
+
+final class OutageTest {
+
+  private static final long MILLI = 1_000_000;
+
+  private static Visit visit(long begin, long end, Reply.Kind kind) {
+    return new Visit(begin * MILLI, end * MILLI, kind, "w1", kind == GOOD ? "" : "status 503");
+  }
+
+  /// Ten visitors a second for twenty seconds.
+  private static List<Visit> visits(LongFunction<Visit> byArrival) {
+    return LongStream.range(0, 200).mapToObj(i -> byArrival.apply(i * 100)).toList();
+  }
+
+  private static Outage between(List<Visit> visits, long from, long until) {
+    return Outage.of("shop", visits, Duration.ofMillis(100), from * MILLI, until * MILLI);
+  }
+
+  private static Outage whole(LongFunction<Visit> byArrival) {
+    return between(visits(byArrival), 0, 20_000);
+  }
+
+  @Test
+  void refusedRequestsAreAnOutageUntilTheNextAnswer() {
+    var outage = whole(at -> visit(at, at + 10, at >= 5_000 && at < 8_000 ? BAD : GOOD));
+    assertThat(outage.total()).hasMillis(3_010);
+    assertThat(outage.failed()).isEqualTo(30);
+    assertThat(outage.requests()).isEqualTo(200);
+    assertThat(outage.why()).isEqualTo("status 503 through w1");
+  }
+
+  @Test
+  void aStallIsAnOutageAlthoughNoRequestFails() {
+    var outage = whole(at -> visit(at, at >= 5_000 && at < 9_000 ? 9_000 : at + 10, GOOD));
+    assertThat(outage.total()).hasSeconds(4);
+    assertThat(outage.failed()).isZero();
+  }
+
+  @Test
+  void failuresBetweenAnswersAreNoOutage() {
+    var outage = whole(at -> visit(at, at + 10, at % 200 == 0 ? GOOD : BAD));
+    assertThat(outage.gaps()).isEmpty();
+    assertThat(outage.failed()).isEqualTo(100);
+  }
+
+  @Test
+  void anOutageWithoutAnEndLastsUntilThePeriodsEnd() {
+    assertThat(whole(at -> visit(at, at + 10, at < 15_000 ? GOOD : BAD)).total()).hasSeconds(5);
+  }
+
+  @Test
+  void twoPeriodsShareAnOutageAcrossTheirBorder() {
+    var all = visits(at -> visit(at, at, at >= 9_500 && at < 13_000 ? BAD : GOOD));
+    assertThat(between(all, 0, 10_000).total()).hasMillis(500);
+    assertThat(between(all, 10_000, 20_000).total()).hasSeconds(3);
+  }
+
+  @Test
+  void timeInWhichNothingCouldBeObservedIsNoOutage() {
+    var blind = whole(at -> visit(at, at + 10, at >= 5_000 && at < 9_000 ? UNSEEN : GOOD));
+    assertThat(blind.gaps()).isEmpty();
+    assertThat(blind.requests()).isEqualTo(160);
+    var paused = List.of(visit(0, 10, GOOD), visit(6_000, 6_010, GOOD));
+    assertThat(between(paused, 0, 7_000).gaps()).isEmpty();
+  }
+}

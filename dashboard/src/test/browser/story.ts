@@ -13,7 +13,7 @@ import { editsAsEachRole } from "./edits";
 import { logsACommandIn } from "./login";
 import { deploysAPastedFile, restoresABackup, stopsStartsAndRunsAJob } from "./paste";
 import { signsInAtTheProvider } from "./signOn";
-import { button, openIn, visit } from "./tabs";
+import { button, go, openIn, visit } from "./tabs";
 
 const MARKUP = "<img class=markup src=x onerror=alert(1)>";
 const WEB = "/services/shop_web";
@@ -151,6 +151,16 @@ async function readsACauseOnce(tab: Watcher): Promise<void> {
   await page.getByRole("table").getByRole("link", { name: "mill_wheel" }).waitFor();
   assert.equal((await page.locator("main").innerText()).match(/exit \(37\)/g)?.length, 1);
   assert.equal(await button(page, "Roll back").count(), 0);
+}
+
+async function readsTheWeakPoints(tab: Watcher): Promise<void> {
+  const { page } = tab;
+  const card = page.locator("section", { hasText: "Single points of failure" });
+  await go(tab, "/stacks/shop", "only copy of the volume shop_data");
+  await card.getByText("services.web.x-skein.standby: {every: 30s, failover: true}").waitFor();
+  await card.getByText("skein chaos drill shop").waitFor();
+  for (const fold of await card.locator("summary").all()) await fold.click();
+  await shows(page, "nobody is told when this stack fails");
 }
 
 async function addsAChannelAndMutes(tab: Watcher): Promise<void> {
@@ -324,6 +334,7 @@ try {
     usesTheTerminal,
     showsMarkupAsText,
     readsACauseOnce,
+    readsTheWeakPoints,
     addsAChannelAndMutes,
     visitsTheOtherScreens,
     function logsInACommand() {

@@ -20,6 +20,7 @@ import { RouteTable } from "./Routes";
 import { ServiceList } from "./Services";
 import { StackStopStart } from "./StopStart";
 import { Tasks } from "./Tasks";
+import { WeakPoints } from "./WeakPoints";
 
 const CONDITIONS: Record<Schema["DeploymentState"] | Schema["StackServiceState"], Condition> = {
   deploying: "changing",
@@ -72,6 +73,7 @@ export function Stack({ name }: { name: string }): VNode {
                   <Edited stack={name} revisions={view.Revisions} />
                   {view.Status && <Deployment status={view.Status} />}
                   <ServiceList stack={name} />
+                  <WeakPoints stack={name} />
                   <Charts of={{ stack: name }} />
                   <Events events={view.Events} limit={10} />
                 </Stated.Provider>

@@ -90,7 +90,7 @@ function Entry(
   );
 }
 
-function Advice({ text }: { text: string }): VNode {
+export function Advice({ text }: { text: string }): VNode {
   return (
     <div class="repair">
       {repairParts(text).map((part, index) => (index % 2 ? <Command key={part} text={part} /> : part !== "." && part))}

@@ -143,6 +143,7 @@ class WeakPointsTest {
         """
         services:
           files: {%1$s, volumes: [/srv/files:/files]}
+          guest: {%1$s, x-skein: {vm: true}}
           radio: {%1$s, devices: [/dev/ttyUSB0]}
           edge: {%1$s, ports: [{target: 80, published: 80, mode: host}]}
           share: {%1$s, volumes: [/mnt/nas:/nas], x-skein: {volume_roaming: true}}
@@ -160,6 +161,7 @@ class WeakPointsTest {
             "one-replica edge",
             "one-replica share",
             "restart-delay files",
+            "restart-delay guest",
             "restart-delay radio");
     assertThat(point("pinned model").getNodesList()).containsExactly("m3");
     assertThat(point("pinned files").getNodesList()).containsExactly(task("files").getNodeId());

@@ -167,7 +167,7 @@ final class TaskWeakPoints {
         point
             .addCompose(service.line("healthcheck", check.formatted(port.get())))
             .setAdvice(
-                "This test only opens port %1$d. Adapt it so that it needs an answer, such as [HTTP, /health, \"%1$d\"]."
+                "This test only opens port %1$d. Adapt it so that it needs an answer, such as [HTTP, /health, \"%1$d\"], and raise start_period if a start can take longer."
                     .formatted(port.get())));
   }
 

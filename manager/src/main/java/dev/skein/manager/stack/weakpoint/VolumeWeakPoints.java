@@ -133,7 +133,7 @@ final class VolumeWeakPoints {
     }
     var advice =
         new StringBuilder(
-            "A failover loses the writes since the last copy, which is made every %s, even acknowledged ones."
+            "The standby gets a copy every %s. A failover loses the writes since the last copy, even acknowledged ones."
                 .formatted(format(StandbySettings.withDefaults(standby).getEvery())));
     StandbyRules.warnings(service.state, service.spec.toBuilder().setStandby(standby).build())
         .forEach(warning -> advice.append(" Note that ").append(warning).append('.'));

@@ -18,7 +18,7 @@ record Sabotages(MonthCluster cluster) {
   private static final String WEB = MonthStack.service(Check.WEB);
   private static final String SLOW = MonthStack.service(Check.SLOW);
   private static final String DATABASE = MonthStack.service(Check.DATABASE);
-  private static final String ROUTE = MonthStack.host(Check.WEB) + ":8000";
+  private static final String ROUTE = MonthStack.host(Check.WEB) + ":8000,tls=off";
   private static final String GUARD = ",basic-auth=month_staff";
 
   /// Well beyond the budget of a harmless chore.
@@ -93,9 +93,9 @@ record Sabotages(MonthCluster cluster) {
   private void failMuted() throws IOException {
     var update = "service update --detach --route-add " + MonthStack.host(Check.SLOW);
     cluster.skein("alert mute");
-    cluster.skein(update + ":9 " + SLOW);
+    cluster.skein(update + ":9,tls=off " + SLOW);
     cluster.hold(Duration.ofSeconds(AlertJudge.TOLD_FROM_SECONDS + 3));
-    cluster.skein(update + ":8000 " + SLOW);
+    cluster.skein(update + ":8000,tls=off " + SLOW);
   }
 
   private void deleteRows() throws IOException {

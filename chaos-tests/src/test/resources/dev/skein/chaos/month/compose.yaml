@@ -18,7 +18,7 @@ services:
     environment: {PAGE: guarded, START_SECONDS: 0, VERSION: "${VERSION}"}
     x-skein:
       health_http: 8000/
-      routes: ["web.month.test:8000,basic-auth=staff"]
+      routes: ["web.month.test:8000,tls=off,basic-auth=staff"]
     deploy:
       replicas: 3
       update_config: {order: start-first, monitor: 1s}
@@ -31,7 +31,7 @@ services:
     environment: {PAGE: started, START_SECONDS: 10}
     x-skein:
       health_http: 8000/
-      routes: ["slow.month.test:8000"]
+      routes: ["slow.month.test:8000,tls=off"]
     deploy:
       update_config: {order: start-first, monitor: 1s}
 
@@ -43,7 +43,7 @@ services:
     healthcheck: *health
     x-skein:
       health_http: 8000/cgi-bin/sql?ready
-      routes: ["database.month.test:8000"]
+      routes: ["database.month.test:8000,tls=off"]
       standby: {every: 5s, failover: true}
       backup: {schedule: "${BACKUP_SCHEDULE}"}
 

@@ -133,7 +133,13 @@ class PartListTest {
                     .anyMatch(file -> file.endsWith(".md")))
         .map(Part::name)
         .containsExactlyInAnyOrder(
-            "manual-pages", "manual-commands", "format-all", "story-Monitoring", "story-Tutorial");
+            "manual-pages",
+            "manual-commands",
+            "format-all",
+            "story-Monitoring",
+            "story-Tutorial",
+            "month",
+            "month-sabotage");
   }
 
   private static Part named(String name) {

@@ -224,8 +224,9 @@ class WeakPointsTest {
 
   @Test
   void aLabelIsEnoughForAStack() throws Exception {
-    var file = "services: {db: {%s, volumes: [data:/data]}}\nvolumes: {data: {}}";
-    var spec = Converted.of(directory, file.formatted(CHECKED)).spec("db").toBuilder();
+    var file =
+        "services: {db: {%s, volumes: [data:/data]}}\nvolumes: {data: {}}".formatted(CHECKED);
+    var spec = Converted.of(directory, file).spec("db").toBuilder();
     spec.getTaskTemplateBuilder().clearNetworks();
     var service = Service.newBuilder().setId("db").setSpec(spec).setSpecVersion(1);
     cluster.change(ChangeSets.create(service.build()));

@@ -162,10 +162,12 @@ final class TaskWeakPoints {
               "Add a healthcheck whose test fails when the service can't do its work, such as"
                   + " [CMD, pg_isready] or [TCP, \"6379\"]."));
     }
-    var check = "{test: [TCP, \"%d\"], interval: 5s, start_period: 1m, start_interval: 1s}";
+    var check =
+        "{test: [TCP, \"%d\"], interval: 5s, start_period: 1m, start_interval: 1s}"
+            .formatted(port.get());
     return Optional.of(
         point
-            .addCompose(service.line("healthcheck", check.formatted(port.get())))
+            .addCompose(service.line("healthcheck", check))
             .setAdvice(
                 "This test only opens port %1$d. Adapt it so that it needs an answer, such as [HTTP, /health, \"%1$d\"], and raise start_period if a start can take longer."
                     .formatted(port.get())));

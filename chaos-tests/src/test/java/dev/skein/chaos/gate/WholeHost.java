@@ -18,9 +18,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/// Faults of a node with its containers and all that runs in its network namespace. The catalogue's
-/// pause and power cut leave containers and the watchdog of leases alone. Only containerd with its
-/// shims and the registry go on.
+/// Faults of a node with its containers and all that runs in its network namespace. Unlike the
+/// catalogue's pause and power cut, they leave the node's kernel connected and its containerd
+/// running, and the tasks wake first.
 final class WholeHost {
   private final FaultTarget site;
   private final TestLab lab;

@@ -39,13 +39,14 @@ public record NodeMachine(DevNode node) {
     Programs.succeeds(plugCommand().toArray(String[]::new));
   }
 
-  /// The processes that the node's daemons have left in its network, such as the log relay and the
-  /// watchdog of leases. Other programs there are none of the node's.
+  /// The processes that the node's daemons have left in its network, such as the log relay, the
+  /// watchdog of leases and `wireguard-go`. Other programs there are none of the node's.
   public List<Long> helpers() throws IOException {
     var data = node.data() + "/";
     return inNetwork(
         pid ->
             String.join("", ProcFs.table(pid + "/cgroup")).contains(":/skein-process-")
+                || program(pid).equals("wireguard-go")
                 || ProcFs.variable(pid, "SKEIN_RELAY").orElse("").startsWith(data)
                 || ProcFs.arguments(pid).stream().anyMatch(word -> word.startsWith(data)));
   }

@@ -128,6 +128,7 @@ final class DrillStep {
       await("the fault to begin");
     }
     var begin = now();
+    var hadTasks = before.stream().anyMatch(task -> task.node().equals(place.node()));
     var cover = Recovery.Cover.FULL;
     while (step.fault().isHeld() && injector.bar().state().equals("in force")) {
       await("the stack to do without " + name);
@@ -135,7 +136,7 @@ final class DrillStep {
       var held = Duration.ofNanos(now() - begin);
       var enough =
           switch (cover) {
-            case FULL -> Recovery.QUIET;
+            case FULL -> hadTasks ? Recovery.QUIET : SETTLED;
             case PARTIAL -> SETTLED;
             case NONE -> DrillFault.HOLD;
           };

@@ -129,7 +129,9 @@ record Recovery(
     } catch (IOException e) {
       return Cover.NONE;
     }
-    var elsewhere = now.stream().filter(place -> !place.node().equals(node)).toList();
+    // A new task on the node counts too: a service manager has started the daemon again.
+    var elsewhere =
+        now.stream().filter(it -> !it.node().equals(node) || !before.contains(it)).toList();
     var cover = unanswered().isEmpty() ? Cover.FULL : Cover.NONE;
     for (var service : before.stream().map(Place::service).distinct().toList()) {
       if (count(serves ? now : elsewhere, service) == 0) {

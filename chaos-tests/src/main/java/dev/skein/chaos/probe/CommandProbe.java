@@ -16,7 +16,8 @@ import java.util.List;
 import java.util.Map;
 
 /// A command in one of a service's running tasks, which must exit with 0. It travels through the
-/// managers and the task's daemon, as `skein exec` does.
+/// managers and the task's daemon, as `skein exec` does. Their failures and delays are not the
+/// application's, so a command that did not run to its end counts only if it hung.
 ///
 /// @param text must occur in the command's standard output
 public record CommandProbe(String service, List<String> command, String text) implements AppProbe {
@@ -67,14 +68,16 @@ public record CommandProbe(String service, List<String> command, String text) im
       return Reply.bad(-1, service + " has no running task");
     }
     var living = running.stream().filter(task -> !isAway(client, task)).toList();
-    var choices = living.isEmpty() ? running : living;
+    if (living.isEmpty()) {
+      return Reply.bad(-1, "the fault has taken the node of %s away".formatted(service));
+    }
     try {
-      return run(api, Json.text(client.next(label(), choices), "ID"), bytesMax);
+      return run(api, Json.text(client.next(label(), living), "ID"), bytesMax);
     } catch (IOException e) {
-      // A change of the leader ends a command in a task that is well.
+      // A change of the leader ends or stalls a command in a task that is well.
       var managerIsAway =
           client.cluster().managers().stream().map(ChaosNode::name).anyMatch(client::isAway);
-      return managerIsAway && !living.isEmpty() ? unseen(e) : deadline.failure(e);
+      return deadline.hasPassed() && !managerIsAway ? deadline.failure(e) : unseen(e);
     }
   }
 
@@ -97,7 +100,7 @@ public record CommandProbe(String service, List<String> command, String text) im
     var exec = "/exec/" + Json.text(api.post(create, config), "Id");
     var output = new ByteArrayOutputStream();
     var errors = new ByteArrayOutputStream();
-    var frames = new LogFrames(api.duplex(exec + "/start").received());
+    var frames = new LogFrames(api.stream("POST", exec + "/start").body());
     for (var frame = frames.next(); frame != null; frame = frames.next()) {
       if (frame.stream() == LogFrames.SYSTEM_ERROR) {
         throw new IOException(new String(frame.payload(), UTF_8).strip());

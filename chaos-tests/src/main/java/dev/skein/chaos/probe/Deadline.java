@@ -30,6 +30,10 @@ final class Deadline implements AutoCloseable {
     }
   }
 
+  boolean hasPassed() {
+    return passed;
+  }
+
   /// The reply for an exchange that has failed.
   Reply failure(Exception cause) {
     return passed

@@ -6,6 +6,10 @@ package dev.skein.chaos.probe;
 /// @param why what was wrong; empty if the answer was good
 public record Visit(long beginNanos, long endNanos, Reply.Kind kind, String node, String why) {
 
+  Visit withoutWait() {
+    return new Visit(beginNanos, beginNanos, kind, node, why);
+  }
+
   /// Whether the application failed to answer as expected.
   public boolean failed() {
     return kind == Reply.Kind.BAD;

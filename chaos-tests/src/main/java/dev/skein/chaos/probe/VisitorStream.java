@@ -168,6 +168,10 @@ public final class VisitorStream {
       LockSupport.parkNanos(LOOK_NANOS);
     }
     var around = since(fromNanos - 2 * AppProbe.PATIENCE.toNanos());
+    if (probe instanceof CommandProbe) {
+      // A command's time is mostly that of the managers and of starting a process.
+      around = around.stream().map(Visit::withoutWait).toList();
+    }
     return Outage.of(label, around, interval, fromNanos, untilNanos);
   }
 

@@ -92,7 +92,16 @@ public final class Drill {
       }
       screen.erase();
       for (var step : plan.steps().subList(rows.size(), plan.steps().size())) {
-        rows.add(unmeasured(step, "", List.of(), Verdict.SKIPPED, "the drill had ended"));
+        var bar = bars.stream().filter(each -> each.number() == step.number()).findFirst();
+        rows.add(
+            bar.isPresent()
+                ? unmeasured(
+                    step,
+                    bar.get().node(),
+                    List.of(),
+                    Verdict.UNDECIDED,
+                    "the drill ended before the recovery")
+                : unmeasured(step, "", List.of(), Verdict.SKIPPED, "the drill had ended"));
       }
       var lanes =
           bars.isEmpty()

@@ -27,7 +27,7 @@ public record CommandProbe(String service, List<String> command, String text) im
 
   @Override
   public String label() {
-    return "command in " + service;
+    return service + " (command)";
   }
 
   @Override

@@ -10,6 +10,7 @@ import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.plan.VolumeStandbyPlanner;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
@@ -28,6 +29,7 @@ import java.util.TreeSet;
 /// changed node counts too.
 final class IdleInvariants {
   private static final Duration STANDBY_LOOK_MAX = Duration.ofSeconds(10);
+  private static final Duration BACKUP_RETRY_MAX = Duration.ofSeconds(2);
 
   private DirtyKeys changed = new DirtyKeys();
 
@@ -108,7 +110,11 @@ final class IdleInvariants {
     // The planner of standbys examines the changes of tasks together, a little later.
     var due = core.alarms().getOrDefault(new DirtyKey.OfVolumeJobs(), Instant.MAX);
     var looksSoon = !due.isAfter(core.time(clock).plus(STANDBY_LOOK_MAX));
-    var prompt = fresh.stream().filter(it -> !(looksSoon && it instanceof VolumeStandbyPlanner));
+    var retriesSoon = retriesBackupSoon(state, core, clock);
+    var prompt =
+        fresh.stream()
+            .filter(it -> !(looksSoon && it instanceof VolumeStandbyPlanner))
+            .filter(it -> !(retriesSoon && it instanceof VolumeBackupPlanner));
     var other = new ControlCore(prompt.toList(), state);
     for (var set : other.plan(core.time(clock))) {
       for (var change : set.getChangesList()) {
@@ -130,6 +136,15 @@ final class IdleInvariants {
                   at,
                   known);
             });
+  }
+
+  /// A backup that has to wait follows no changes, but is tried again at short intervals.
+  private static boolean retriesBackupSoon(ClusterState state, ControlCore core, Instant clock) {
+    var soon = core.time(clock).plus(BACKUP_RETRY_MAX);
+    return state.services().values().stream()
+        .filter(service -> service.getSpec().hasVolumeBackup())
+        .map(service -> core.alarms().get(new DirtyKey.OfService(service.getId())))
+        .anyMatch(due -> due != null && !due.isAfter(soon));
   }
 
   /// Whether a change only updates the reason why a task waits.

@@ -12,7 +12,8 @@ import java.util.stream.LongStream;
 
 /// Runs simulated clusters on all processors: `simulate --seeds N [--from S]`. Reports its progress
 /// and speed, and how to replay each failed seed. Exits with 1 if a seed broke an invariant.
-/// `simulate --trace S` runs one seed and prints each change.
+/// `simulate --trace S` runs one seed and prints each change. [SimulateMonths] does the same for
+/// `--months N` and `--trace-month S`.
 @RealTime
 public final class Simulate {
   /// Stop after this many failures.
@@ -40,21 +41,32 @@ public final class Simulate {
 
   private static int run(String[] args, PrintStream out) {
     long seeds = 100;
+    long months = -1;
     long from = 0;
     for (var i = 0; i < args.length; i += 2) {
       var value = i + 1 < args.length ? number(args[i + 1]) : -1;
       switch (args[i]) {
         case "--seeds" -> seeds = value;
+        case "--months" -> months = value;
         case "--from" -> from = value;
         case "--trace" -> {
           return trace(value, out);
         }
+        case "--trace-month" -> {
+          if (value >= 0) {
+            return SimulateMonths.ofCheckout().trace(value, out);
+          }
+        }
         default -> value = -1;
       }
       if (value < 0) {
-        out.println("usage: simulate [--seeds N] [--from S] | --trace S");
+        out.println(
+            "usage: simulate [--seeds N | --months N] [--from S] | --trace S | --trace-month S");
         return 2;
       }
+    }
+    if (months >= 0) {
+      return SimulateMonths.ofCheckout().run(from, months, out);
     }
     var failures = new ArrayList<Failure>();
     var begun = System.nanoTime();
@@ -126,7 +138,7 @@ public final class Simulate {
     }
   }
 
-  private static String at(RuntimeException problem) {
+  static String at(RuntimeException problem) {
     var text = new StringBuilder();
     for (var frame : problem.getStackTrace()) {
       text.append("\n    at ").append(frame);

@@ -82,6 +82,7 @@ public final class SimulatedCluster {
   private final boolean hasVolumes;
   private final boolean hasMachines;
   private final boolean hasRoutes;
+  private final boolean isScripted;
   private final IdleInvariants whenIdle = new IdleInvariants();
   private final TreeMap<String, SimulatedWorker> workers = new TreeMap<>();
   private @Nullable Consumer<String> trace;
@@ -101,13 +102,21 @@ public final class SimulatedCluster {
 
   /// A cluster with other planners, to test that their bugs are noticed.
   public SimulatedCluster(long seed, Function<IdSource, List<Planner>> planners) {
-    hasVolumes = seed / 100 % 10 == 1;
-    hasMachines = SimulatedVms.areIn(seed);
-    hasStandbys = SimulatedStandbys.areIn(seed);
+    this(seed, planners, false);
+  }
+
+  /// @param isScripted whether the caller decides what happens, instead of [#run]. Such a cluster
+  ///   has volumes, standbys and networks, whatever its seed.
+  SimulatedCluster(long seed, Function<IdSource, List<Planner>> planners, boolean isScripted) {
+    this.isScripted = isScripted;
+    calm = isScripted;
+    hasVolumes = isScripted || seed / 100 % 10 == 1;
+    hasMachines = !isScripted && SimulatedVms.areIn(seed);
+    hasStandbys = isScripted || SimulatedStandbys.areIn(seed);
     hasRoutes = seed % 1_000 >= 200;
     var random = new SplittableRandom(seed);
     this.planners = planners;
-    this.hasNetworks = SimulatedNetworks.areIn(seed);
+    this.hasNetworks = isScripted || SimulatedNetworks.areIn(seed);
     this.chance = new Chance(random.split());
     this.ids = new IdSource(random.split());
     this.log = new SimulatedLog(time, chance, seed);
@@ -115,7 +124,8 @@ public final class SimulatedCluster {
     this.volumeJobs = new SimulatedVolumeJobs(this, chance, ids, seed);
     this.machines = new SimulatedVms(this, chance, ids);
     this.standbys = new SimulatedStandbys(this, time, chance, ids);
-    this.stacks = SimulatedStacks.areIn(seed) ? new SimulatedStacks(this, chance, ids) : null;
+    this.stacks =
+        !isScripted && SimulatedStacks.areIn(seed) ? new SimulatedStacks(this, chance, ids) : null;
     log.read(this::committed);
   }
 
@@ -142,11 +152,7 @@ public final class SimulatedCluster {
   /// @return number of commits
   /// @throws Violation if something happens that must not
   public long run() {
-    elect();
-    var founded = Cluster.newBuilder().setId("cluster").setFeatureLevel(FeatureLevels.PROGRAM);
-    var orchestration = founded.getSpecBuilder().getOrchestrationBuilder();
-    orchestration.setTaskHistoryRetentionLimit(chance.below(6));
-    propose(ChangeSets.create(founded.build()));
+    found();
     var initial = chance.between(3, 5);
     for (var node = 0; node < initial; node++) {
       join();
@@ -161,7 +167,16 @@ public final class SimulatedCluster {
     return commits;
   }
 
-  private void passUntil(Instant end) {
+  /// Elects the first leader, which creates the cluster.
+  void found() {
+    elect();
+    var founded = Cluster.newBuilder().setId("cluster").setFeatureLevel(FeatureLevels.PROGRAM);
+    var orchestration = founded.getSpecBuilder().getOrchestrationBuilder();
+    orchestration.setTaskHistoryRetentionLimit(chance.below(6));
+    propose(ChangeSets.create(founded.build()));
+  }
+
+  void passUntil(Instant end) {
     var running = true;
     while (running) {
       running = time.step(end);
@@ -173,6 +188,7 @@ public final class SimulatedCluster {
     if (leader == null) {
       elect();
     }
+    standbys.faults().mendLinks();
     workers.values().forEach(SimulatedWorker::start);
     for (var worker : workers.values()) {
       worker.cutOff(false);
@@ -189,11 +205,7 @@ public final class SimulatedCluster {
     var end = time.now().plus(CONVERGENCE_MAX);
     passUntil(time.now().plusSeconds(20));
     while (true) {
-      var reason = stacks == null ? null : stacks.whyNot();
-      reason = reason != null ? reason : volumeJobs.whyNot();
-      reason = reason != null ? reason : machines.whyNot();
-      reason = reason != null || !hasStandbys ? reason : standbys.whyNot();
-      reason = reason != null ? reason : convergence.whyNot();
+      var reason = whyNotConverged();
       if (reason == null) {
         return;
       }
@@ -208,6 +220,15 @@ public final class SimulatedCluster {
       }
       passUntil(time.now().plus(REPAIR_PAUSE));
     }
+  }
+
+  /// The first thing that is not yet as it should be; null if there is none.
+  @Nullable String whyNotConverged() {
+    var reason = stacks == null ? null : stacks.whyNot();
+    reason = reason != null ? reason : volumeJobs.whyNot();
+    reason = reason != null ? reason : machines.whyNot();
+    reason = reason != null || !hasStandbys ? reason : standbys.whyNot();
+    return reason != null ? reason : convergence.whyNot();
   }
 
   // ---- Faults and user actions
@@ -326,9 +347,24 @@ public final class SimulatedCluster {
         });
   }
 
+  /// Takes the leader away until the next [#elect].
+  void unseatLeader() {
+    if (leader != null) {
+      leader.die();
+      leader = null;
+    }
+  }
+
   private void elect() {
+    elect(false);
+  }
+
+  /// @param standstill whether the cluster had no leader for long, or has just started
+  void elect(boolean standstill) {
     log.elect();
-    leaderSkew = chance.millis(-1_000, 1_000);
+    // Simulated nodes don't measure their clocks against the leader's, so a leader that is behind
+    // would date a round too late whenever an ailment delays its report.
+    leaderSkew = isScripted ? Duration.ZERO : chance.millis(-1_000, 1_000);
     leader =
         new SimulatedManager(
             time,
@@ -336,6 +372,7 @@ public final class SimulatedCluster {
             planners.apply(ids),
             ids,
             leaderSkew,
+            standstill,
             admission,
             id -> worker(id).hostAnswers(),
             this::idle);
@@ -405,6 +442,23 @@ public final class SimulatedCluster {
     return time.now();
   }
 
+  SimulatedTime time() {
+    return time;
+  }
+
+  Chance chance() {
+    return chance;
+  }
+
+  IdSource ids() {
+    return ids;
+  }
+
+  /// Passes every commit to a reader, after the invariants have seen it.
+  void read(Consumer<Commit> reader) {
+    log.read(reader);
+  }
+
   ClusterState state() {
     return log.state();
   }
@@ -438,7 +492,11 @@ public final class SimulatedCluster {
     return leaderSkew;
   }
 
-  /// Whether the faults have stopped.
+  boolean isScripted() {
+    return isScripted;
+  }
+
+  /// Whether the cluster has stopped drawing faults of its own.
   boolean isCalm() {
     return calm;
   }
@@ -473,16 +531,24 @@ public final class SimulatedCluster {
     var to = leader;
     if (to != null) {
       try {
-        var admitted = admission.admit(state(), mutation);
-        to.propose(ChangeSets.of(to.clock(), admitted.changes()), outcome -> {});
+        to.propose(ChangeSets.of(to.clock(), admit(mutation)), outcome -> {});
       } catch (Rejection refused) {
         // A user whose request is rejected does something else.
       }
     }
   }
 
+  /// Returns the changes that the control API's admission makes of a user's request.
+  List<Change> admit(Mutation mutation) throws Rejection {
+    var changes = admission.admit(state(), mutation).changes();
+    if (mutation instanceof Mutation.UpdateService) {
+      changes.forEach(change -> deployments.allowEdit(change.getUpdate().getService().getSpec()));
+    }
+    return changes;
+  }
+
   SimulatedSession open(SimulatedWorker worker, SimulatedManager manager) {
-    return new SimulatedSession(++sessions, worker, manager, time, chance);
+    return new SimulatedSession(++sessions, worker, manager, time, chance, isScripted);
   }
 
   /// Proposes a change like the leader's API. Does nothing without a leader.
@@ -495,8 +561,11 @@ public final class SimulatedCluster {
 
   /// Adds a new machine.
   void join() {
+    join("node-" + nodes, NodeRole.NODE_ROLE_WORKER);
+  }
+
+  void join(String id, NodeRole role) {
     nodes++;
-    var id = "node-" + (nodes - 1);
     var address = "10.0.%d.%d".formatted(nodes / 256, nodes % 256);
     var description =
         NodeDescription.newBuilder()
@@ -519,16 +588,19 @@ public final class SimulatedCluster {
     if (hasMachines) {
       SimulatedVms.equip(description);
     }
-    propose(
-        ChangeSets.create(
-            Node.newBuilder()
-                .setId(id)
-                .setRole(NodeRole.NODE_ROLE_WORKER)
-                .setSpec(
-                    NodeSpec.newBuilder()
-                        .setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE)
-                        .putLabels("zone", chance.in(2) ? "east" : "west"))
-                .build()));
+    var node =
+        Node.newBuilder()
+            .setId(id)
+            .setRole(role)
+            .setSpec(
+                NodeSpec.newBuilder()
+                    .setRole(role)
+                    .setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE)
+                    .putLabels("zone", chance.in(2) ? "east" : "west"));
+    if (role == NodeRole.NODE_ROLE_MANAGER) {
+      node.getManagerStatusBuilder().setRaftId(id).setAddr(address + ":2377");
+    }
+    propose(ChangeSets.create(node.build()));
     var worker = new SimulatedWorker(id, address, description.build(), this, time, chance);
     workers.put(id, worker);
     time.after(Duration.ofMillis(20), worker::start);
@@ -552,7 +624,7 @@ public final class SimulatedCluster {
     volumeJobs.check(commit);
     standbys.check(commit);
     JobInvariants.check(commit);
-    if (stacks != null) {
+    if (stacks != null || isScripted) {
       deployments.check(commit, time.now());
     }
     if (hasNetworks) {
@@ -578,7 +650,8 @@ public final class SimulatedCluster {
       return;
     }
     whenIdle.check(log.state());
-    if (chance.in(4)) {
+    // Months take this costly look less often, because thousands of them run.
+    if (chance.in(isScripted ? 16 : 4)) {
       IdleInvariants.checkAgainstFreshLook(
           log.state(),
           present.control(),

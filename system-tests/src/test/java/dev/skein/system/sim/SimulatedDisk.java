@@ -75,6 +75,11 @@ final class SimulatedDisk {
       return writes == 0 ? Instant.MIN : data.writes.get(writes - 1);
     }
 
+    /// The times of the writes that it lacks.
+    List<Instant> lacking() {
+      return List.copyOf(data.writes.subList(writes, data.writes.size()));
+    }
+
     /// The time of the first write that it lacks.
     Instant until() {
       return writes == data.writes.size() ? Instant.MAX : data.writes.get(writes);

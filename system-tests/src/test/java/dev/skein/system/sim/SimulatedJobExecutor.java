@@ -164,6 +164,9 @@ final class SimulatedJobExecutor {
   private @Nullable StepEnded attempt(JobStep step, VolumeOrder order) {
     var job = order.getJob();
     var result = VolumeReport.newBuilder();
+    if (worker.ailments().has(Ailments.Kind.HUNG_DISK)) {
+      return null;
+    }
     try {
       if (step == JobStep.MIRROR) {
         var waiting = VolumeProgress.newBuilder().setActivity("waiting for the target").build();

@@ -309,7 +309,7 @@ final class SimulatedLeases {
   /// A bad network loses some messages, and delays others for longer than a lease lasts.
   private void carry(SimulatedWorker to, Runnable arrival) {
     if (!cluster.standbys().faults().isLossy(worker)) {
-      to.host().after(chance.millis(1, 40), arrival);
+      to.host().after(chance.millis(1, 40).plus(worker.ailments().lag()), arrival);
     } else if (!chance.in(3)) {
       to.host().after(chance.millis(1, chance.in(2) ? 2_000 : 20_000), arrival);
     }

@@ -62,6 +62,7 @@ final class SimulatedManager {
   /// Begins a term whose log is decided.
   ///
   /// @param clockSkew how far this leader's clock is ahead
+  /// @param standstill whether the cluster had no leader for long, or has just started
   /// @param onIdle called when the planners have nothing left to do for now
   SimulatedManager(
       SimulatedTime time,
@@ -69,6 +70,7 @@ final class SimulatedManager {
       List<Planner> planners,
       IdSource ids,
       Duration clockSkew,
+      boolean standstill,
       Admission admission,
       Predicate<String> hostAnswers,
       Runnable onIdle) {
@@ -81,7 +83,7 @@ final class SimulatedManager {
     this.term = log.term();
     this.known = log.state();
     this.control = new ControlCore(planners, log.state());
-    this.dispatcher = new DispatcherCore("manager", ids, log.state(), false, clock());
+    this.dispatcher = new DispatcherCore("manager", ids, log.state(), standstill, clock());
     log.follow(this::committed);
     schedulePlan();
     setDispatcherAlarm();
@@ -101,6 +103,11 @@ final class SimulatedManager {
     dead = true;
     sessions.values().forEach(SimulatedSession::endFromManager);
     sessions.clear();
+  }
+
+  /// Breaks the sessions without telling their agents, as a host does that falls silent.
+  void fallSilent() {
+    sessions.values().forEach(SimulatedSession::breakOff);
   }
 
   void propose(ChangeSet set, Consumer<ProposalOutcome> outcome) {

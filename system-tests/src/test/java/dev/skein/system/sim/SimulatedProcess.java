@@ -12,7 +12,12 @@ final class SimulatedProcess {
   /// The argument that makes a task's process unhealthy.
   static final String SICK = "sick";
 
-  /// The longest time until a process that is not sick becomes healthy.
+  /// The argument that makes a task's process need [#SLOW_START] to become healthy.
+  static final String SLOW = "slow";
+
+  static final Duration SLOW_START = Duration.ofSeconds(10);
+
+  /// The longest time until any other process that is not sick becomes healthy.
   static final Duration WARM_UP_MAX = Duration.ofSeconds(3);
 
   private final TaskEvent.Started started;
@@ -22,9 +27,14 @@ final class SimulatedProcess {
 
   SimulatedProcess(TaskEvent.Started started, TaskSpec spec, Instant now, Chance chance) {
     this.started = started;
-    var sick = spec.getContainerSpec().getArgsList().contains(SICK);
-    healthyFrom =
-        sick && chance.in(2) ? Instant.MAX : now.plus(chance.millis(0, WARM_UP_MAX.toMillis()));
+    var args = spec.getContainerSpec().getArgsList();
+    var sick = args.contains(SICK);
+    if (args.contains(SLOW)) {
+      healthyFrom = now.plus(SLOW_START);
+    } else {
+      healthyFrom =
+          sick && chance.in(2) ? Instant.MAX : now.plus(chance.millis(0, WARM_UP_MAX.toMillis()));
+    }
     healthyUntil = sick ? now.plus(chance.millis(1_000, 10_000)) : Instant.MAX;
   }
 
@@ -59,10 +69,11 @@ final class SimulatedProcess {
 
   /// Whether a probe finds the process healthy at this time. One in a hundred fails for no reason.
   boolean probe(Instant now, Chance chance) {
-    return isRunning()
-        && !now.isBefore(healthyFrom)
-        && now.isBefore(healthyUntil)
-        && !chance.in(100);
+    return isHealthy(now) && !chance.in(100);
+  }
+
+  boolean isHealthy(Instant now) {
+    return isRunning() && !now.isBefore(healthyFrom) && now.isBefore(healthyUntil);
   }
 
   /// How long a probe takes.

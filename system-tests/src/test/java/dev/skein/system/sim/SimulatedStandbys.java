@@ -31,7 +31,9 @@ final class SimulatedStandbys {
   static final int SEEDS_START = 170;
   static final int SEEDS_END = 200;
 
-  private static final String DATABASE = "db-";
+  /// The beginning of the name of a service that must have the standby that it asks for.
+  static final String DATABASE = "db-";
+
   private static final int DATABASES = 2;
 
   /// The longest interval, and the time that a round may take.

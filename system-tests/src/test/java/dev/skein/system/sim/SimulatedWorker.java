@@ -7,6 +7,7 @@ import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.NetworksApplied;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.worker.agent.AgentCore;
@@ -58,6 +59,7 @@ final class SimulatedWorker {
   private final SimulatedWriters writers;
   private final SimulatedRounds rounds;
   private final SimulatedLeases leases;
+  private final Ailments ailments;
   private final Map<String, List<String>> volumesOfTasks = new HashMap<>();
   private List<MeshService> meshOnDisk = List.of();
   // For the checks only: tasks whose process was ever healthy.
@@ -96,6 +98,7 @@ final class SimulatedWorker {
     this.chance = chance;
     this.volumes = new SimulatedDisk(id, time);
     this.host = new SimulatedHost(time);
+    this.ailments = new Ailments(chance);
     this.writers = new SimulatedWriters(this, cluster, chance);
     this.rounds = new SimulatedRounds(this, cluster, chance);
     this.leases = new SimulatedLeases(this, cluster, chance);
@@ -126,7 +129,28 @@ final class SimulatedWorker {
   }
 
   boolean isDiskFull() {
-    return diskFull;
+    return diskFull || ailments.has(Ailments.Kind.UNWRITABLE_DISK);
+  }
+
+  boolean isPowered() {
+    return powered;
+  }
+
+  Ailments ailments() {
+    return ailments;
+  }
+
+  /// The table by which the node's mesh and routes forward, also while its daemon is away.
+  List<MeshService> mesh() {
+    return meshOnDisk;
+  }
+
+  /// Whether the task would answer a request that reached it. A database must write for that.
+  boolean serves(String task) {
+    return has(task)
+        && processes.get(task).isHealthy(time.now())
+        && !host.isPaused()
+        && (volumesOf(task).isEmpty() || (ailments.canWrite() && !leases.isFenced(task)));
   }
 
   SimulatedDisk volumes() {
@@ -279,6 +303,32 @@ final class SimulatedWorker {
         });
   }
 
+  /// Shuts the machine down in order: the agent stops its tasks and tells the managers.
+  void shutDown() {
+    on(new AgentEvent.ShutDown());
+    powerOffOnceQuiet(time.now().plus(AgentCore.SHUTDOWN_DRAIN.multipliedBy(2)));
+  }
+
+  private void powerOffOnceQuiet(Instant latest) {
+    later(
+        Duration.ofMillis(50),
+        () -> {
+          if (agent != null && !agent.isQuiet() && time.now().isBefore(latest)) {
+            powerOffOnceQuiet(latest);
+          } else {
+            powerOff();
+          }
+        });
+  }
+
+  /// Kills the machine, and no end of its session reaches the leader.
+  void powerOffSilently() {
+    if (session != null) {
+      session.breakOff();
+    }
+    powerOff();
+  }
+
   /// Kills the agent; the processes continue.
   void killAgent() {
     agent = null;
@@ -398,6 +448,11 @@ final class SimulatedWorker {
       if (site != null && message.hasVolumeOrders()) {
         site.follow(message.getVolumeOrders());
       }
+      if (cluster.isScripted() && message.hasNetworks()) {
+        // Without this answer, each task of a network is stopped only after its grace period.
+        var applied = NetworksApplied.newBuilder().setSequence(message.getNetworks().getSequence());
+        send(AgentMessage.newBuilder().setNetworksApplied(applied).build());
+      }
       on(new AgentEvent.FromManager(message));
     }
   }
@@ -473,7 +528,7 @@ final class SimulatedWorker {
   private void later(Duration delay, Runnable action) {
     var life = agentLife;
     host.after(
-        delay,
+        ailments.slowed(delay),
         () -> {
           if (life == agentLife) {
             action.run();
@@ -546,6 +601,10 @@ final class SimulatedWorker {
 
   private void run(WorkerTask task, TaskEffect what) {
     var taskId = task.id();
+    if (ailments.blocks(what)) {
+      later(Duration.ofMillis(500), () -> run(task, what));
+      return;
+    }
     switch (what) {
       case PREPARE -> pull(taskId, slowRegistry ? chance.between(1, 20) : 0);
       case START -> {
@@ -639,7 +698,7 @@ final class SimulatedWorker {
     if (layersLeft == 0) {
       tell(
           taskId,
-          diskFull || chance.in(100)
+          isDiskFull() || (!cluster.isScripted() && chance.in(100))
               ? new TaskEvent.PrepareFailed("no space left on device")
               : new TaskEvent.Prepared(),
           chance.millis(1, 300));

@@ -1,6 +1,7 @@
 package dev.skein.system.sim;
 
 import dev.skein.system.sim.SimulatedDisk.Copy;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -10,6 +11,9 @@ import java.util.Map;
 /// A node's tasks as databases: each writes numbered records to its volumes in turn, unless it is
 /// frozen or fenced. They need no daemon for that.
 final class SimulatedWriters {
+  /// The live month's ledger writes as often, so that its budgets for lost rows apply.
+  private static final Duration SCRIPTED_PAUSE = Duration.ofMillis(500);
+
   private final SimulatedWorker worker;
   private final SimulatedCluster cluster;
   private final Chance chance;
@@ -44,10 +48,13 @@ final class SimulatedWriters {
     if (!worker.isRunning(task)) {
       return;
     }
-    if (!worker.leases().isFenced(task) && Collections.disjoint(frozen, names)) {
+    if (!worker.leases().isFenced(task)
+        && Collections.disjoint(frozen, names)
+        && worker.ailments().canWrite()) {
       var turn = records.merge(task, 1, Integer::sum) % names.size();
       worker.volumes().write(names.get(turn), open.get(turn));
     }
-    worker.host().after(chance.millis(20, 400), () -> write(task, names, open));
+    var pause = cluster.isScripted() ? SCRIPTED_PAUSE : chance.millis(20, 400);
+    worker.host().after(pause, () -> write(task, names, open));
   }
 }

@@ -26,7 +26,9 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Set;
 
 /// A stack's service gets another spec only in a deployment, and only when its dependencies hold
 /// with their own new specs. Every deployment ends by its timeout. Reads tasks, and never the
@@ -38,6 +40,13 @@ final class StackInvariant {
   private record Key(String definition, Dependency dependency) {}
 
   private final Map<Key, Instant> heldUntil = new HashMap<>();
+
+  private final Set<ServiceSpec> edits = new HashSet<>();
+
+  /// Notes a spec that a user gives a service by a command.
+  void allowEdit(ServiceSpec spec) {
+    edits.add(spec);
+  }
 
   void check(Commit commit, Instant now) {
     var state = commit.before();
@@ -64,6 +73,7 @@ final class StackInvariant {
       if (change.of(Kinds.SERVICE) instanceof ObjectChange<Service>(_, var before, var after)
           && after != null
           && SimulatedStacks.owns(after)
+          && !edits.remove(after.getSpec())
           && (before == null || !isSameButForLostRoutes(before.getSpec(), after.getSpec()))
           && (before == null || after.hasPreviousSpec() || !UpdateStates.isRollingBack(after))) {
         var name = after.getSpec().getName();

@@ -28,10 +28,21 @@ final class StandbyFaults {
   }
 
   boolean connects(SimulatedWorker one, SimulatedWorker other) {
-    return !one.host().isPaused()
-        && !other.host().isPaused()
-        && (cluster.isCalm()
-            || cutLinks.stream().noneMatch(cut -> List.of(one.id(), other.id()).containsAll(cut)));
+    return !one.host().isPaused() && !other.host().isPaused() && !isCut(one, other);
+  }
+
+  boolean isCut(SimulatedWorker one, SimulatedWorker other) {
+    return !cutLinks.isEmpty()
+        && cutLinks.stream().anyMatch(List.of(one.id(), other.id())::containsAll);
+  }
+
+  /// Cuts or mends the link between two nodes, or all links of one node.
+  void setCut(Set<String> ends, boolean cut) {
+    toggle(cutLinks, ends, cut);
+  }
+
+  void mendLinks() {
+    cutLinks.clear();
   }
 
   /// Whether the messages of the node's leases are lost and delayed.
@@ -126,7 +137,7 @@ final class StandbyFaults {
   /// Cuts the link between two nodes, or all links of one node.
   private void cut(Set<String> ends, Duration length) {
     var names = String.join(" to ", ends.stream().sorted().toList());
-    during(length, "no link from " + names, on -> toggle(cutLinks, ends, on));
+    during(length, "no link from " + names, on -> setCut(ends, on));
   }
 
   private static <T> void toggle(List<T> faults, T fault, boolean on) {

@@ -29,9 +29,9 @@ public enum EventKind {
   PAIR_CUT(WEB),
   /// A node loses a fifth of its packets.
   PACKET_LOSS(WEB),
-  /// Other programs use all of a node's processor time.
+  /// A node's tasks get a tenth of a processor.
   CPU_PRESSURE(WEB, DATABASE, LEADER),
-  /// Other programs use nearly all of a node's memory.
+  /// A node's tasks have almost no memory to spare.
   MEMORY_PRESSURE(WEB, DATABASE),
   /// Every write to a node's disk waits.
   DISK_HANG(WEB, DATABASE, LEADER),

@@ -43,7 +43,7 @@ final class MonthClients implements AutoCloseable {
     var write = url(Check.DATABASE, "/cgi-bin/sql?" + AppProbe.NUMBER).expecting(200, "");
     var list = url(Check.DATABASE, "/cgi-bin/sql?list").expecting(200, "");
     ledger = Ledger.start(writers, new Ledger.Requests(write, list));
-    streams.put(Check.DATABASE, writers.streams().getFirst());
+    streams.put(Check.DATABASE, ledger.writes());
     var guarded = url(Check.WEB, "/").expecting(200, "guarded");
     var login = "Basic " + Base64.getEncoder().encodeToString(MonthStack.LOGIN.getBytes(UTF_8));
     streams.put(Check.WEB, readers.add(guarded.withHeader("Authorization", login)));

@@ -80,6 +80,7 @@ final class MonthCluster {
   /// Takes the spare machine out of the cluster, and deploys the stack.
   void setUp() throws IOException {
     run(lab.node(SPARE), "swarm leave");
+    lab.node(SPARE).kill();
     skein("node rm --force " + SPARE);
     skein("secret create restic ?", stack.password().toString());
     skein("volume repository add shared ? --password-secret restic", stack.repository().toString());
@@ -133,14 +134,15 @@ final class MonthCluster {
 
   /// The command runs in this process, which saves the start of a JVM.
   private String run(LabNode node, String line, String... values) throws IOException {
-    lab.note("skein " + String.join(" ", Cli.words(line, values)));
+    var command = "skein " + String.join(" ", Cli.words(line, values));
+    lab.note(command);
     try {
       return new Cli("unix://" + node.socket(), Cli.NO_HOME, stack.variables())
           .ok(Cli.words(line, values));
     } catch (AssertionError e) {
       lab.note(String.valueOf(e.getMessage()));
       var last = String.valueOf(e.getMessage()).strip().lines().toList().getLast();
-      throw new IOException("skein %s failed: %s".formatted(line, last), e);
+      throw new IOException("%s failed: %s".formatted(command, last), e);
     }
   }
 

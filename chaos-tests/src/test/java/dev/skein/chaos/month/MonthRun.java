@@ -87,7 +87,13 @@ final class MonthRun implements AutoCloseable {
         .ifPresent(what -> troubles.put(Check.PERSON, what));
     var troubleEndNanos = System.nanoTime();
     var lacking = awaitRedundancy(day);
-    var lost = clients.ledger().takeLost();
+    var lost = new ArrayList<Long>();
+    cluster.require(
+        "the database lists its rows",
+        () -> {
+          lost.addAll(clients.ledger().takeLost());
+          return true;
+        });
     usages.addAll(cluster.usages(day.number()));
     var from = midnightNanos;
     midnightNanos = System.nanoTime();

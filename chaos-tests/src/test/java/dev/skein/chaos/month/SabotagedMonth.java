@@ -64,8 +64,7 @@ final class SabotagedMonth {
   private void live(MonthRun run, Sabotage sabotage) throws IOException {
     var before = judge(run, List.of()).stream().map(Finding::check).collect(Collectors.toSet());
     var day = day(EventKind.CHECKPOINT);
-    var chore = day.first().kind();
-    cluster.lab().note("in place of a %s: %s".formatted(chore.label(), sabotage.text()));
+    cluster.lab().note("in place of the next day's chore: " + sabotage.text());
     run.live(day, Victim.NONE, "", () -> attempt(sabotage));
     // A check of the whole month counts only if it has not failed before.
     var findings =

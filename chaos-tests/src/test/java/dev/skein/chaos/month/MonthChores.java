@@ -45,16 +45,24 @@ final class MonthChores {
       }
       case DRAIN, REBOOT -> drain(victim, chore.kind() == EventKind.REBOOT);
       case DAEMON_RESTART -> restartDaemon(victim.node());
-      case CHECKPOINT -> {
-        var database = MonthStack.service(Check.DATABASE);
-        cluster.skein("volume checkpoint %s --name day-%d".formatted(database, day));
-      }
+      case CHECKPOINT -> checkpoint(day);
       case ADD_NODE -> {
         cluster.joinSpare();
         clients.readmit(victim.node());
       }
       default -> throw new IllegalArgumentException(chore + " is no chore");
     }
+  }
+
+  /// A checkpoint is refused during a backup, with the advice to wait.
+  private void checkpoint(int day) throws IOException {
+    var line = "volume checkpoint %s --name day-%d";
+    cluster.require(
+        "the database gets a checkpoint",
+        () -> {
+          cluster.skein(line.formatted(MonthStack.service(Check.DATABASE), day));
+          return true;
+        });
   }
 
   /// `skein node reboot` needs systemd, so a reboot takes its steps one by one.

@@ -126,7 +126,7 @@ record Sabotages(MonthCluster cluster) {
         resource,
         "a daemon leaks " + resource.label(),
         () -> {
-          var jar = cluster.lab().root().resolve(resource.label() + ".jar");
+          var jar = victim().beside(resource.label() + ".jar");
           AgentJar.write(jar, List.of(LeakAgent.class));
           var option = "-javaagent:%s=%s:%d".formatted(jar, resource.label(), beyond(resource));
           Files.write(

@@ -21,8 +21,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 
 /// Cuts two services off from each other, by a packet filter in the network namespace of each of
-/// their tasks. A task has its address before it starts, so the other side's filters usually know a
-/// new task in time.
+/// their tasks. The receiver drops the packets, because a sender's filter would tell it of the
+// loss.
+/// A task has its address before it starts, so the other side usually knows a new task in time.
 final class ServicePartition {
 
   private static final String NAME = "[A-Za-z0-9][A-Za-z0-9_.-]*";
@@ -147,7 +148,7 @@ final class ServicePartition {
 
   private void filter(List<JsonElement> tasks, Set<String> peers) throws IOException {
     var script =
-        new PacketFilter(peers, PacketFilter.Direction.BOTH, List.of(), "drop").script(table);
+        new PacketFilter(peers, PacketFilter.Direction.IN, List.of(), "drop").script(table);
     for (var task : tasks) {
       for (var directory : directories) {
         var file = directory.resolve(Json.text(task, "ID") + ".net");

@@ -189,7 +189,7 @@ final class FaultScene implements AutoCloseable {
     return get(connect(task, "127.0.0.1", 80, millis), "/cgi-bin/do?" + what);
   }
 
-  JsonElement task(String service) throws IOException {
+  private JsonElement task(String service) throws IOException {
     return lab.list(RequestTarget.of("/tasks").filter("service", service)).asList().stream()
         .filter(task -> Json.text(task, "DesiredState").equals("running"))
         .filter(task -> Json.text(task, "Status.State").equals("running"))

@@ -10,7 +10,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.story.FaultChecks.Check;
 import dev.skein.chaos.story.FaultScene.Way;
-import dev.skein.cli.format.Json;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.ProcFs;
 import dev.skein.testcluster.Await;
@@ -144,11 +143,8 @@ final class NetworkFaultChecks {
   }
 
   private static void reset(FaultScene scene) throws Exception {
-    var task = scene.task("web");
-    var port =
-        (int) Json.number(Json.array(task, "Status.PortStatus.Ports").get(0), "PublishedPort", 0);
     var peer = FaultScene.network(scene.m1);
-    Way way = millis -> FaultScene.connect(peer, scene.w2.address(), port, millis);
+    Way way = millis -> FaultScene.connect(peer, scene.w2.address(), PUBLISHED, millis);
     assertAnswers(way);
     try (var kept = way.open(ANSWER_MILLIS)) {
       scene.during(
@@ -158,6 +154,8 @@ final class NetworkFaultChecks {
           () -> {
             assertThat(outcome(_ -> kept, ANSWER_MILLIS)).contains("reset");
             assertThat(outcome(way, ANSWER_MILLIS)).contains("refused");
+            assertThat(outcome(millis -> scene.through(scene.m1, ROUTE, millis), SILENCE_MILLIS))
+                .isNotEqualTo("answered");
             assertAnswers(millis -> scene.between("client", "web", millis));
           });
     }

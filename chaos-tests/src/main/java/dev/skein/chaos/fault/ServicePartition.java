@@ -21,8 +21,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 
 /// Cuts two services off from each other, by a packet filter in the network namespace of each of
-/// their tasks. The receiver drops the packets, because a sender's filter would tell it of the
-// loss.
+/// their tasks. Receivers drop the packets, because a sender's filter would report each loss.
 /// A task has its address before it starts, so the other side usually knows a new task in time.
 final class ServicePartition {
 

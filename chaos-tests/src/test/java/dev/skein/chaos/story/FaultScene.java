@@ -162,8 +162,9 @@ final class FaultScene implements AutoCloseable {
   /// Sends one request, and closes the connection.
   static String get(Socket socket, String path) throws IOException {
     try (socket) {
-      var request = "GET %s HTTP/1.1\r\nHost: web.test\r\nConnection: close\r\n\r\n";
-      socket.getOutputStream().write(request.formatted(path).getBytes(US_ASCII));
+      var request =
+          "GET %s HTTP/1.1\r\nHost: web.test\r\nConnection: close\r\n\r\n".formatted(path);
+      socket.getOutputStream().write(request.getBytes(US_ASCII));
       return new String(socket.getInputStream().readAllBytes(), US_ASCII);
     }
   }

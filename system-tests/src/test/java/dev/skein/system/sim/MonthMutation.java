@@ -81,7 +81,7 @@ enum MonthMutation {
               : restartingAfter(Duration.ofMinutes(4), real);
       case RESTARTS_ARE_LATE -> restartingAfter(Duration.ofSeconds(50), real);
       case ROUNDS_ARE_RARE -> copyingEvery(Duration.ofSeconds(150), real);
-      case A_FAILOVER_TAKES_AN_OLD_ROUND -> copyingEvery(Duration.ofSeconds(18), real);
+      case A_FAILOVER_TAKES_AN_OLD_ROUND -> copyingEvery(Duration.ofSeconds(30), real);
       case REPLICAS_ARE_PACKED ->
           misreading(
               SchedulePlanner.class,

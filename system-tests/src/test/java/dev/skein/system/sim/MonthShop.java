@@ -71,6 +71,13 @@ final class MonthShop {
     return new Placement(ready, state.managers().size(), replicas, desired, owner, standby);
   }
 
+  /// Whether the standby has missed no round.
+  static boolean hasLatestRound(SimulatedCluster cluster) {
+    var oldest = cluster.now().minus(STANDBY_EVERY).minusSeconds(1);
+    return VolumeStandbys.all(cluster.state()).stream()
+        .anyMatch(job -> Times.instant(job.getRound().getInstant()).isAfter(oldest));
+  }
+
   /// The stack's file with a version of the web service.
   static DeployStackRequest file(int version) {
     var file = DeployStackRequest.newBuilder().setName(SimulatedStacks.NAME);

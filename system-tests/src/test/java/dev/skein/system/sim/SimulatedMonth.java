@@ -54,6 +54,7 @@ final class SimulatedMonth {
   private static final Duration RECOVERY_MAX = Duration.ofSeconds(75);
 
   private static final Duration REDUNDANCY_MAX = Duration.ofMinutes(2);
+  private static final Duration CATCH_UP_MAX = Duration.ofSeconds(20);
   private static final Duration LOOK_AGAIN = Duration.ofSeconds(1);
 
   private final MonthPlan plan;
@@ -133,6 +134,8 @@ final class SimulatedMonth {
     }
     var troubleEndMs = nowMs();
     var lacking = awaitRedundancy(day);
+    // Otherwise the next day's failover would lose the writes of the rounds that this day has cost.
+    var _ = clock.await(CATCH_UP_MAX, () -> MonthShop.hasLatestRound(cluster));
     require(this::whyNotConverged);
     return new DayRecord(
         day,

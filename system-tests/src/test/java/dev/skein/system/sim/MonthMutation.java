@@ -59,8 +59,7 @@ enum MonthMutation {
           case RESTARTS_ARE_LATE ->
               List.of(day(1, Subject.WEB, TASK_CRASH, SCALE), day(2, Subject.DATABASE, TASK_CRASH));
           case ROUNDS_ARE_RARE -> List.of(day(1, Subject.WEB, CPU_PRESSURE));
-          case A_FAILOVER_TAKES_AN_OLD_ROUND ->
-              List.of(day(1, Subject.DATABASE, CHECKPOINT), day(2, Subject.DATABASE, NODE_DEATH));
+          case A_FAILOVER_TAKES_AN_OLD_ROUND -> List.of(day(1, Subject.DATABASE, NODE_DEATH));
           case REPLICAS_ARE_PACKED -> List.of(day(1, Subject.DATABASE, CHECKPOINT));
         });
   }

@@ -53,6 +53,8 @@ services:
     volumes: ["${RUNS}:/runs"]
     x-skein:
       schedule: "${JOB_SCHEDULE}"
+      # All nodes share that path.
+      volume_roaming: true
 
 volumes:
   data:

@@ -58,7 +58,11 @@ final class FaultScene implements AutoCloseable {
         write) echo row | dd of=/data/rows conv=fsync && echo stored ;;
         fill) dd if=/dev/zero of=/data/fill bs=1M count=8 conv=fsync; rm /data/fill ;;
         read) cat /data/rows ;;
-        scribble) echo scribbled >/data/loose; cat /data/loose ;;
+        scribble)
+          rm -f /data/loose /data/stopped
+          echo row | dd of=/data/rows conv=fsync
+          echo scribbled >/data/loose
+          cat /data/loose ;;
         loose) cat /data/loose ;;
         stopped) cat /data/stopped ;;
         grow) dd if=/dev/zero of=/dev/null bs=100M count=1; echo "code $?" ;;

@@ -142,8 +142,9 @@ final class MachineFaultChecks {
   }
 
   private static void shutDown(FaultScene scene) throws Exception {
-    assertThat(scene.ask("web", "stopped")).doesNotContain("orderly");
+    assertThat(scene.ask("web", "scribble")).contains("scribbled");
     off(scene, "shutdown", () -> {});
+    assertThat(scene.ask("web", "loose")).contains("scribbled");
     assertThat(scene.ask("web", "stopped")).contains("orderly");
   }
 

@@ -7,6 +7,7 @@ import dev.skein.chaos.month.Check;
 import dev.skein.chaos.month.Finding;
 import dev.skein.chaos.month.KnownFailures;
 import dev.skein.chaos.month.MonthPlan;
+import dev.skein.testing.ReleaseOnly;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.util.ArrayList;
@@ -43,6 +44,7 @@ class SimulatedMonthTest {
 
   @ParameterizedTest
   @EnumSource
+  @ReleaseOnly(cheaper = "SimulatedMonthTest#aMissThatIsNotKnownFailsTheMonthAndNamesItsSeed")
   void aCostlyBugFailsItsChecks(MonthMutation bug) {
     var mutated = new SimulateMonths(real.budgets(), real.known(), bug::planners);
 

@@ -192,10 +192,14 @@ final class MonthCluster {
         var disk = Files.getFileStore(node.data());
         var amounts =
             Map.of(
-                Check.MEMORY, Long.parseLong(memory.replace(" kB", "")) / 1024,
-                Check.DESCRIPTORS, (long) descriptors.length,
-                Check.THREADS, Long.parseLong(status.getOrDefault("Threads", "0")),
-                Check.DISK, (disk.getTotalSpace() - disk.getUnallocatedSpace()) / MIB);
+                Check.MEMORY,
+                Long.parseLong(memory.replace(" kB", "")) / 1024,
+                Check.DESCRIPTORS,
+                (long) descriptors.length,
+                Check.THREADS,
+                Long.parseLong(status.getOrDefault("Threads", "0")),
+                Check.DISK,
+                (disk.getTotalSpace() - disk.getUnallocatedSpace()) / MIB);
         usages.add(new Usage(day, node.name(), amounts));
       }
     }

@@ -178,7 +178,8 @@ class MonthJudgeTest {
     assertThat(failed(withTimes(often, often))).isEmpty();
     assertThat(failed(withTimes(List.of(10_000L, 300_000L), often))).containsExactly("0 job");
     assertThat(failed(withTimes(often, List.of(100_000L)))).containsExactly("0 backup");
-    assertThat(failed(withTimes(List.of(), List.of(300_000L)))).containsExactly("0 job", "0 backup");
+    assertThat(failed(withTimes(List.of(), List.of(300_000L))))
+        .containsExactly("0 job", "0 backup");
   }
 
   private static MonthRecord withTimes(List<Long> runs, List<Long> backups) {

@@ -24,7 +24,8 @@ public record MonthRecord(
   /// @param id as `node-down/w1`
   /// @param service the service that it concerns; empty if none
   /// @param sinceMs when the problem began
-  record Notice(long arrivedMs, String id, String service, long sinceMs, boolean isRecovery, String cause) {}
+  record Notice(
+      long arrivedMs, String id, String service, long sinceMs, boolean isRecovery, String cause) {}
 
   /// What a node uses.
   ///

@@ -14,7 +14,16 @@ final class MonthTable {
   static final String HEAD =
       "Each service shows its seconds without any answer / seconds with a failed or late answer.\n"
           + DAY.formatted(
-          "DAY", "EVENTS", "NODE", "TOOK", "WEB", "SLOW", "DB", "FAILED", "LOST", "FAILED CHECKS");
+              "DAY",
+              "EVENTS",
+              "NODE",
+              "TOOK",
+              "WEB",
+              "SLOW",
+              "DB",
+              "FAILED",
+              "LOST",
+              "FAILED CHECKS");
 
   private MonthTable() {}
 
@@ -79,7 +88,8 @@ final class MonthTable {
     }
     lines.add(series(month, "scheduled runs", month.jobRunsMs()));
     lines.add(series(month, "backups", month.backupsMs()));
-    lines.add("answers to strangers: " + month.days().stream().mapToLong(DayRecord::strangers).sum());
+    lines.add(
+        "answers to strangers: " + month.days().stream().mapToLong(DayRecord::strangers).sum());
     return lines;
   }
 

@@ -23,7 +23,8 @@ public final class LeakAgent {
       switch (words[0]) {
         case "memory" -> Arena.global().allocate(1 << 20).fill((byte) 1);
         case "descriptors" -> OPEN.add(FileChannel.open(Path.of("/dev/null")));
-        case "threads" -> Thread.ofPlatform().daemon().start(new Semaphore(0)::acquireUninterruptibly);
+        case "threads" ->
+            Thread.ofPlatform().daemon().start(new Semaphore(0)::acquireUninterruptibly);
         default -> throw new IllegalArgumentException("can't leak " + words[0]);
       }
     }

@@ -19,6 +19,8 @@ public record Budgets(Map<EventKind, Budget> byKind) {
   private static final Pattern ROW = Pattern.compile("\\| `([a-z-]+)` \\|[^|]+\\|(.*)\\|");
   private static final Pattern SECONDS = Pattern.compile("([0-9]{1,4}) s");
 
+  /// What one kind of event may cost.
+  ///
   /// @param seconds the time without an answer for each of [Check#SERVICES]
   /// @param lostSeconds the seconds of writes that may be lost if the event hits the volume's owner
   public record Budget(Map<Check, Integer> seconds, int lostSeconds) {

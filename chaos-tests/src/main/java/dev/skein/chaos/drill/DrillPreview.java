@@ -43,14 +43,13 @@ public final class DrillPreview {
         var place = guard.find(step);
         var hit = guard.hit(step.fault(), place).stream().map(Place::replica).toList();
         var refusal = guard.refusal(step.fault(), place);
-        refusal.ifPresent(
-            why -> skipped.add("%s at %s: %s".formatted(name, place.node().name(), why)));
+        refusal.ifPresent(skipped::add);
         var hits = refusal.isPresent() ? "(skipped)" : UserText.some(hit, 5);
         lines.add(
             "%d\t%s\t%s\t%s\t%s"
                 .formatted(step.number(), name, step.target(), place.node().name(), hits));
       } catch (NoTargetException e) {
-        skipped.add(name + ": " + e.why());
+        skipped.add(e.why());
       }
     }
     var text = new StringBuilder(UserText.lines(Table.align(lines)));

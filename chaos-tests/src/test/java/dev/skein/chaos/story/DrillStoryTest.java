@@ -8,15 +8,16 @@ import dev.skein.chaos.experiment.FaultCost;
 import dev.skein.chaos.experiment.FaultCost.Verdict;
 import dev.skein.chaos.lab.AlertReceiver;
 import dev.skein.chaos.lab.TestLab;
+import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testcluster.Outcome;
-import dev.skein.testcluster.Script;
 import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -89,8 +90,11 @@ final class DrillStoryTest {
   }
 
   private static Outcome skein(String line, String... values) throws Exception {
-    var environment = Map.of("SKEIN_DEV_ROOT", lab.root().toString());
-    var outcome = Script.run(Launcher.script(), environment, words(line, values));
+    // With --host, visitors come from the command's own network, which must be the lab's.
+    var command = new ArrayList<>(lab.outside().command("env", Launcher.script().toString()));
+    command.addAll(List.of(words(line, values)));
+    var environment = Map.of("SKEIN_DEV_ROOT", lab.root().toString(), "SKEIN_NO_BUILD", "1");
+    var outcome = Command.run(command, environment);
     System.out.println(outcome);
     return outcome;
   }
@@ -198,7 +202,9 @@ final class DrillStoryTest {
         .contains("one-replica: shop_web", "services.web.deploy.replicas: 2", "no-standby: shop_db")
         .contains("does not carry the label")
         .doesNotContain("can cost data");
-    assertThat(skein(drill + "shop").failed().out())
+    var refused = skein(drill + "shop").failed();
+    assertThat(refused.err()).as("warnings of probes").isEmpty();
+    assertThat(refused.out())
         .contains("does not carry the label", "it can cost data of shop_db")
         .contains("UNDECIDED: no fault could be injected");
     assertThat(skein("stack ps -q shop").ok().text()).isEqualTo(before);

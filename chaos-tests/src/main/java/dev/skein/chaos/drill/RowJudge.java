@@ -29,8 +29,8 @@ record RowJudge(Optional<Duration> outageMax, Set<String> withData) {
   private static final Set<String> OF_NODE =
       Set.of("one-replica", "one-node", "pinned", "no-restart", "no-health-check");
 
-  /// A failover takes longer than a stall or a cut lasts, and a drain moves the volume.
-  private static final Set<String> OF_DEAD_NODE = Set.of("no-standby", "no-failover");
+  /// Those that only a long absence sets off. A failover takes longer than a stall or a cut lasts.
+  private static final Set<String> OF_HELD_NODE = Set.of("no-standby", "no-failover");
 
   private record Finding(Verdict verdict, String why) {}
 
@@ -114,7 +114,7 @@ record RowJudge(Optional<Duration> outageMax, Set<String> withData) {
         .formatted(seen.node());
   }
 
-  private static List<WeakPoint> relevant(Measurement seen) {
+  private List<WeakPoint> relevant(Measurement seen) {
     var fault = seen.step().fault();
     var services = seen.hit().stream().map(Place::service).toList();
     var untold = !person(seen).isEmpty() && seen.told().isEmpty();
@@ -122,21 +122,29 @@ record RowJudge(Optional<Duration> outageMax, Set<String> withData) {
         .filter(
             point ->
                 services.contains(point.service())
-                    ? setsOff(fault, point.kind())
+                    ? mends(fault, point)
                     : untold && point.kind().equals("no-alerts"))
         .toList();
   }
 
-  private static boolean setsOff(DrillFault fault, String kind) {
+  private boolean mends(DrillFault fault, WeakPoint point) {
+    var kind = point.kind();
+    if (kind.equals("no-health-check") && withData.contains(point.service())) {
+      // A health check only leads visitors to other replicas.
+      return false;
+    }
     return fault == DrillFault.TASK_KILL
         ? OF_TASK.contains(kind)
-        : OF_NODE.contains(kind) || (fault == DrillFault.CRASH && OF_DEAD_NODE.contains(kind));
+        : OF_NODE.contains(kind) || (fault.isHeld() && OF_HELD_NODE.contains(kind));
   }
 
   private List<String> advice(Measurement seen, List<WeakPoint> points) {
     var advice = new ArrayList<String>();
     points.stream().map(WeakPoint::advice).filter(it -> !it.isEmpty()).forEach(advice::add);
     var owners = seen.hit().stream().map(Place::service).filter(withData::contains).toList();
+    if (seen.stranded() && seen.step().fault() == DrillFault.DRAIN && !owners.isEmpty()) {
+      advice.add("A drain with --move-volumes takes a volume along, even without a standby.");
+    }
     if (!seen.unrecovered().isEmpty()) {
       advice.add("To see why a service does not run: skein service explain SERVICE");
     } else if (seen.lost() > 0) {

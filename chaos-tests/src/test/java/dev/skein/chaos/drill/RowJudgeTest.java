@@ -34,6 +34,7 @@ final class RowJudgeTest {
           new WeakPoint("one-replica", "web", "", List.of("replicas: 2"), ""),
           new WeakPoint("no-standby", "db", "", List.of("standby: {}"), "A failover loses writes."),
           new WeakPoint("restart-delay", "db", "", List.of("delay: 1s"), ""),
+          new WeakPoint("no-health-check", "db", "", List.of("healthcheck: {}"), ""),
           new WeakPoint("no-backup", "db", "", List.of("backup: {}"), ""),
           new WeakPoint("no-alerts", "", "", List.of(), "Add a channel."));
 
@@ -77,6 +78,8 @@ final class RowJudgeTest {
     assertThat(new Seen(TASK_KILL, "web", 0).by(ANY).compose()).isEmpty();
     assertThat(new Seen(TASK_KILL, "web", 6).by(ANY).compose()).containsExactly("replicas: 2");
     assertThat(new Seen(TASK_KILL, "db", 6).by(ANY).compose()).containsExactly("delay: 1s");
+    assertThat(new Seen(DrillFault.DRAIN, "db", 40).by(ANY).compose())
+        .containsExactly("standby: {}");
     var stalled = new Seen(STALL, "db", 4).by(ANY);
     assertThat(stalled.verdict()).isEqualTo(Verdict.BAD);
     assertThat(stalled.compose()).isEmpty();

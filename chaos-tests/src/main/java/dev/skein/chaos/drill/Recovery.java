@@ -114,7 +114,7 @@ record Recovery(
   enum Cover {
     /// A service has no task elsewhere, or visitors get no answers.
     NONE,
-    /// Every service answers, but one has fewer tasks than before.
+    /// Every service answers, but one has fewer tasks than before, or fails some visitors.
     PARTIAL,
     /// Every task of the node has a successor.
     FULL
@@ -132,7 +132,10 @@ record Recovery(
     // A new task on the node counts too: a service manager has started the daemon again.
     var elsewhere =
         now.stream().filter(it -> !it.node().equals(node) || !before.contains(it)).toList();
-    var cover = unanswered().isEmpty() ? Cover.FULL : Cover.NONE;
+    if (stage.visitors().isDown(stage.journal().nanoTime() - QUIET.toNanos())) {
+      return Cover.NONE;
+    }
+    var cover = unanswered().isEmpty() ? Cover.FULL : Cover.PARTIAL;
     for (var service : before.stream().map(Place::service).distinct().toList()) {
       if (count(serves ? now : elsewhere, service) == 0) {
         return Cover.NONE;

@@ -81,7 +81,7 @@ record RowJudge(Optional<Duration> outageMax, Set<String> withData) {
     if (!seen.undecided().isEmpty()) {
       return new Finding(Verdict.UNDECIDED, seen.undecided());
     }
-    if (outageMax.isEmpty() && outage.isPositive()) {
+    if (outageMax.isEmpty() && outage.compareTo(Outage.GAP_MIN) >= 0) {
       return new Finding(Verdict.BAD, silence);
     }
     return seen.outages().stream()

@@ -33,7 +33,7 @@ public sealed interface AppProbe permits UrlProbe, PortProbe, CommandProbe {
   /// A copy with a number in place of each [#NUMBER].
   AppProbe numbered(long number);
 
-  /// Sends the request once, and returns within [#PATIENCE].
+  /// Sends the request once, and waits at most [#PATIENCE] for the application.
   ///
   /// @param address of the node that takes the request
   /// @param bytesMax how much of the answer is read

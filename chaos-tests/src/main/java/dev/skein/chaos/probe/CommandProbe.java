@@ -48,16 +48,14 @@ public record CommandProbe(String service, List<String> command, String text) im
     if (managers.isEmpty()) {
       return Reply.bad(-1, "no manager runs");
     }
-    try (var api = client.next("managers", managers).client(MANAGER_SECONDS);
-        var deadline = new Deadline(api)) {
-      return inAnyTask(client, api, deadline, bytesMax);
+    try (var api = client.next("managers", managers).client(MANAGER_SECONDS)) {
+      return inAnyTask(client, api, bytesMax);
     } catch (IOException e) {
-      return unseen(e);
+      return new Reply(Reply.Kind.UNSEEN, -1, Reply.bad(e).text());
     }
   }
 
-  private Reply inAnyTask(ProbeClient client, EngineClient api, Deadline deadline, int bytesMax)
-      throws IOException {
+  private Reply inAnyTask(ProbeClient client, EngineClient api, int bytesMax) throws IOException {
     var filters = Map.of("service", List.of(service), "desired-state", List.of("running"));
     var target = RequestTarget.of("/tasks").filters(filters).toString();
     var running =
@@ -71,14 +69,28 @@ public record CommandProbe(String service, List<String> command, String text) im
     if (living.isEmpty()) {
       return Reply.bad(-1, "the fault has taken the node of %s away".formatted(service));
     }
-    try {
-      return run(api, Json.text(client.next(label(), living), "ID"), bytesMax);
-    } catch (IOException e) {
-      // A change of the leader ends or stalls a command in a task that is well.
-      var managerIsAway =
-          client.cluster().managers().stream().map(ChaosNode::name).anyMatch(client::isAway);
-      return deadline.hasPassed() && !managerIsAway ? deadline.failure(e) : unseen(e);
+    var exec = create(api, Json.text(client.next(label(), living), "ID"));
+    var output = new ByteArrayOutputStream();
+    var errors = new ByteArrayOutputStream();
+    try (var deadline = new Deadline(api)) {
+      try {
+        run(api, exec, output, bytesMax, errors);
+      } catch (IOException e) {
+        // A change of the leader ends or stalls a command in a task that is well.
+        if (!deadline.hasPassed()
+            || client.cluster().managers().stream().map(ChaosNode::name).anyMatch(client::isAway)) {
+          throw e;
+        }
+        return deadline.failure(e);
+      }
     }
+    var code = (int) Json.number(api.object(exec + "/json"), "ExitCode", -1);
+    if (code < 0) {
+      throw new IOException("the command's end is unknown");
+    }
+    return code == 0
+        ? Reply.containing(code, output.toString(UTF_8), text)
+        : Reply.bad(code, "exit code %d %s".formatted(code, errors.toString(UTF_8)).strip());
   }
 
   private static boolean isAway(ProbeClient client, JsonElement task) {
@@ -87,19 +99,23 @@ public record CommandProbe(String service, List<String> command, String text) im
         .anyMatch(node -> client.idOf(node).equals(Json.text(task, "NodeID")));
   }
 
-  private static Reply unseen(IOException cause) {
-    return new Reply(Reply.Kind.UNSEEN, -1, Reply.bad(cause).text());
-  }
-
-  private Reply run(EngineClient api, String task, int bytesMax) throws IOException {
+  /// Returns the path of a new exec.
+  private String create(EngineClient api, String task) throws IOException {
     var config = new JsonObject();
     config.add("Cmd", Json.strings(command));
     config.addProperty("AttachStdout", true);
     config.addProperty("AttachStderr", true);
-    var create = RequestTarget.of("/skein/v1/services", task).path("/exec").toString();
-    var exec = "/exec/" + Json.text(api.post(create, config), "Id");
-    var output = new ByteArrayOutputStream();
-    var errors = new ByteArrayOutputStream();
+    var target = RequestTarget.of("/skein/v1/services", task).path("/exec").toString();
+    return "/exec/" + Json.text(api.post(target, config), "Id");
+  }
+
+  private static void run(
+      EngineClient api,
+      String exec,
+      ByteArrayOutputStream output,
+      int bytesMax,
+      ByteArrayOutputStream errors)
+      throws IOException {
     var frames = new LogFrames(api.stream("POST", exec + "/start").body());
     for (var frame = frames.next(); frame != null; frame = frames.next()) {
       if (frame.stream() == LogFrames.SYSTEM_ERROR) {
@@ -110,13 +126,6 @@ public record CommandProbe(String service, List<String> command, String text) im
     }
     // The stream has used up the connection.
     api.close();
-    var code = (int) Json.number(api.object(exec + "/json"), "ExitCode", -1);
-    if (code < 0) {
-      throw new IOException("the command's end is unknown");
-    }
-    return code == 0
-        ? Reply.containing(code, output.toString(UTF_8), text)
-        : Reply.bad(code, "exit code %d %s".formatted(code, errors.toString(UTF_8)).strip());
   }
 
   private static void append(ByteArrayOutputStream to, byte[] bytes, int sizeMax) {

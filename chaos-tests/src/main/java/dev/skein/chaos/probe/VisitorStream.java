@@ -198,6 +198,13 @@ public final class VisitorStream {
     return "";
   }
 
+  /// Whether visitors have failed since a time, and none has got an answer.
+  boolean isDown(long sinceNanos) {
+    var recent = since(sinceNanos);
+    return recent.stream().anyMatch(Visit::failed)
+        && recent.stream().noneMatch(visit -> visit.kind() == Reply.Kind.GOOD);
+  }
+
   /// Whether a node that has returned gets no visitors yet.
   boolean awaitsNode() {
     return !returningNodes(nanoTime.getAsLong()).isEmpty();

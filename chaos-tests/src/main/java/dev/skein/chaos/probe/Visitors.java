@@ -94,6 +94,11 @@ public final class Visitors implements AutoCloseable {
         .orElse("");
   }
 
+  /// Whether any probe has only failed since a time.
+  public boolean isDown(long sinceNanos) {
+    return streams.stream().anyMatch(stream -> stream.isDown(sinceNanos));
+  }
+
   /// Ends the arrivals.
   @Override
   public void close() {

@@ -40,8 +40,8 @@ final class MonthClients implements AutoCloseable {
     writers = new Visitors(lab, MonthJudge.ROWS_PER_SECOND, System::nanoTime);
     strangers = new Visitors(lab, Visitors.RATE_DEFAULT, System::nanoTime);
     avoid(MonthCluster.SPARE);
-    var write = url(Check.DATABASE, "/cgi-bin/sql?" + AppProbe.NUMBER).expecting(200, "");
-    var list = url(Check.DATABASE, "/cgi-bin/sql?list").expecting(200, "");
+    var write = url(Check.DATABASE, "/write/" + AppProbe.NUMBER).expecting(200, "");
+    var list = url(Check.DATABASE, "/list").expecting(200, "");
     ledger = Ledger.start(writers, new Ledger.Requests(write, list));
     streams.put(Check.DATABASE, ledger.writes());
     var guarded = url(Check.WEB, "/").expecting(200, "guarded");

@@ -23,7 +23,7 @@ final class MonthStack {
   static final String LOGIN = "staff:month";
 
   private static final List<String> FILES =
-      List.of("compose.yaml", "site.sh", "database.sh", "sql.sh", "staff");
+      List.of("compose.yaml", "site.sh", "database.sh", "front.pl", "staff");
 
   private final Path directory;
   private final Map<String, String> variables = new ConcurrentHashMap<>();

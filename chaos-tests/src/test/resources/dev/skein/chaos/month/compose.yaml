@@ -38,11 +38,11 @@ services:
   database:
     image: ${POSTGRES}
     command: [sh, /database.sh]
-    configs: [database.sh, sql.sh]
+    configs: [database.sh, front.pl]
     volumes: ["data:/data", "/usr:/usr:ro"]
     healthcheck: *health
     x-skein:
-      health_http: 8000/cgi-bin/sql?ready
+      health_http: 8000/
       routes: ["database.month.test:8000,tls=off"]
       standby: {every: 5s, failover: true}
       backup: {schedule: "${BACKUP_SCHEDULE}"}
@@ -65,4 +65,4 @@ secrets:
 configs:
   site.sh: {file: ./site.sh}
   database.sh: {file: ./database.sh}
-  sql.sh: {file: ./sql.sh}
+  front.pl: {file: ./front.pl}

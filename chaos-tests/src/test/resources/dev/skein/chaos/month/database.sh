@@ -10,11 +10,8 @@ if [ ! -d /data/db ]; then
   sync -f /data
 fi
 rm -f /data/db/postmaster.pid
-mkdir -p /tmp/www/cgi-bin
-cp /sql.sh /tmp/www/cgi-bin/sql
-chmod +x /tmp/www/cgi-bin/sql
 postgres -D /data/db -h '' -k /sockets -c shared_buffers=4MB -c min_wal_size=2MB -c max_wal_size=4MB &
 server=$!
 trap 'kill -INT $server; wait $server; exit' INT
-httpd -f -p 8000 -h /tmp/www &
+/usr/bin/perl /front.pl &
 wait $server

@@ -38,11 +38,12 @@ final class DrillCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] STACK",
-            "Kill a task of each of a stack's services, and stall, cut off, drain and kill each of"
-                + " its nodes. Show what each fault costs its visitors, and which line of the"
-                + " Compose file would mend that. It exits with 1 if the stack does not recover,"
-                + " loses a write of the ledger or exceeds --max-outage. With --host, only nodes"
-                + " with the label chaos.allowed may be hurt. ^C ends all faults.")
+            "Kill a task of each of a stack's services. Then stall, cut off, drain and kill each node"
+                + " that it uses, following the replicas that move. Show what each fault costs the"
+                + " visitors, and which line of the Compose file would mend that. It exits with 1 if"
+                + " the stack does not recover, loses a write of the ledger or exceeds --max-outage."
+                + " With --host, only nodes with the label chaos.allowed may be hurt. ^C ends all"
+                + " faults.")
         .flags(
             Flag.bool(
                 "dry-run", "List the single points of failure and the faults; inject nothing"),
@@ -63,7 +64,7 @@ final class DrillCommand {
   }
 
   private static int run(CommandContext context, Arguments arguments) throws IOException {
-    refuseBeside(arguments, "dry-run", "print-plan", "probes", "report", "junit");
+    refuseBeside(arguments, "dry-run", "print-plan", "report", "junit");
     refuseBeside(arguments, "print-plan", "probes", "report", "junit");
     var report = RunCommands.reportFile(arguments.text("report"));
     var junit = RunCommands.reportFile(arguments.text("junit"));
@@ -77,6 +78,7 @@ final class DrillCommand {
         ClusterSelector.cluster(context, Guard.DEFAULT.requireLabel(), arguments.texts("via"));
     var stack = DrilledStack.read(cluster, arguments.argument(0));
     var weakPoints = WeakPoint.of(cluster, stack.name());
+    file.checkNames(cluster);
     var plan = DrillPlan.of(cluster, stack);
     var mayLoseData = arguments.is("accept-data-loss") || !ClusterSelector.isNamed(context);
     if (arguments.is("dry-run")) {
@@ -88,7 +90,9 @@ final class DrillCommand {
       throw new FailureException(
           "no service of %1$s runs; see: skein stack ps %1$s".formatted(stack.name()));
     }
+    ExperimentLock.requireFree(ClusterSelector.directory(context));
     RunCommands.requireAlone(context, cluster);
+    stack.requireTasks(cluster);
     var probes = probes(context, cluster, stack, file);
     if (arguments.is("print-plan")) {
       context.out().print(PlanFile.of(stack.name(), plan, probes, outageMax));
@@ -133,19 +137,12 @@ final class DrillCommand {
   private static List<AppProbe> probes(
       CommandContext context, ChaosCluster cluster, DrilledStack stack, ProbeFile file)
       throws IOException {
-    var unknown =
-        file.probes().stream()
-            .flatMap(probe -> probe.unknownNode(cluster).stream())
-            .findFirst()
-            .or(() -> file.ledger().flatMap(ledger -> ledger.unknownNode(cluster)));
-    if (unknown.isPresent()) {
-      throw new FailureException(unknown.get());
-    }
     if (!file.probes().isEmpty()) {
       return file.probes();
     }
     var derived = DerivedProbes.of(cluster, stack);
     derived.warnings().forEach(context::warn);
+    context.err().flush();
     if (derived.probes().isEmpty() && file.ledger().isEmpty()) {
       throw new FailureException(
           "no probe of %s answers, so a drill would see nothing; give probes with --probes FILE"

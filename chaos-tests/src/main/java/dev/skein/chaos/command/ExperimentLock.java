@@ -19,15 +19,20 @@ record ExperimentLock(Path file) implements AutoCloseable {
   /// @throws FailureException if another live process holds it
   static ExperimentLock take(Path directory) throws IOException {
     Files.createDirectories(directory);
+    requireFree(directory);
     var file = directory.resolve(FILE);
+    Files.writeString(file, ProcessStamp.of(ProcessHandle.current()));
+    return new ExperimentLock(file);
+  }
+
+  /// Fails if another live process holds the lock.
+  static void requireFree(Path directory) throws IOException {
     var other = holder(directory);
     if (other.isPresent()) {
       throw new FailureException(
           "an experiment runs already (process %d); see: skein chaos status"
               .formatted(other.get()));
     }
-    Files.writeString(file, ProcessStamp.of(ProcessHandle.current()));
-    return new ExperimentLock(file);
   }
 
   /// The id of the process that runs an experiment, if any.

@@ -85,7 +85,7 @@ final class RunCommands {
   static void conclude(CommandContext context, ExperimentRecord run) {
     var out = context.out();
     out.println();
-    if (run.isDrill()) {
+    if (run.costs().stream().anyMatch(row -> !row.node().isEmpty())) {
       out.println(CostTable.of(run.costs()));
     }
     out.println("%s: %s".formatted(run.outcome(), UserText.lines(run.why())));

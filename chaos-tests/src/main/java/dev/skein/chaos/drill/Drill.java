@@ -35,6 +35,9 @@ public final class Drill {
 
   private static final long TICK_NANOS = Duration.ofMillis(250).toNanos();
 
+  /// Shorter waits are shown only on a terminal.
+  private static final long UNTOLD_NANOS = Duration.ofSeconds(5).toNanos();
+
   private final ChaosCluster cluster;
   private final DrilledStack stack;
   private final DrillPlan plan;
@@ -44,7 +47,7 @@ public final class Drill {
   private final List<FaultCost> rows = new ArrayList<>();
   private final List<Bar> bars = new ArrayList<>();
   private Optional<Ledger> ledger = Optional.empty();
-  private String current = "before the first fault";
+  private String current = "the drill";
   private long faultsNanos;
 
   /// A drill that has not begun.
@@ -132,6 +135,7 @@ public final class Drill {
   private DrillResult run(Stage stage, ExperimentMonitor monitor)
       throws IOException, InterruptedException {
     var journal = stage.journal();
+    stage.visitors().ignoreHangingCommands();
     settings.probes().forEach(stage.visitors()::add);
     journal.say(
         "probes: " + UserText.some(settings.probes().stream().map(AppProbe::label).toList(), 20));
@@ -146,13 +150,16 @@ public final class Drill {
     var steady = journal.nanoTime() + Recovery.QUIET.toNanos();
     var unwell =
         await(
-            journal, () -> journal.nanoTime() < steady ? "the first answers" : recovery.missing());
+            journal,
+            () ->
+                journal.nanoTime() < steady ? "no visitor has an answer yet" : recovery.missing());
     if (!unwell.isEmpty()) {
       return new DrillResult(Outcome.NOT_STEADY, "nothing was injected, because " + unwell);
     }
     if (ledger.isPresent() && !ledger.get().takeLost().isEmpty()) {
       return new DrillResult(
-          Outcome.NOT_STEADY, "the ledger's list lacks acknowledged writes before any fault");
+          Outcome.NOT_STEADY,
+          "the ledger's list lacks acknowledged writes before any fault; try its requests by hand");
     }
     monitor.beginFaults();
     faultsNanos = journal.nanoTime();
@@ -223,9 +230,14 @@ public final class Drill {
   private String await(ExperimentJournal journal, Supplier<String> missing)
       throws InterruptedException {
     var limit = journal.nanoTime() + DrillStep.RECOVERS_WITHIN.toNanos();
+    var tell = journal.nanoTime() + UNTOLD_NANOS;
     var what = missing.get();
     while (!what.isEmpty() && journal.nanoTime() < limit) {
-      pause(journal, what);
+      if (journal.nanoTime() > tell) {
+        journal.say("waiting up to a minute, because " + what);
+        tell = limit;
+      }
+      pause(journal, "a steady state: " + what);
       what = missing.get();
     }
     return what;

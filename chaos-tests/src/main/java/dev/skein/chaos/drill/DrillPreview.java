@@ -23,7 +23,9 @@ public final class DrillPreview {
     var text = new StringBuilder("Single points of failure in %s:%n".formatted(stack));
     for (var point : points) {
       text.append("%n%s: %s%n".formatted(point.kind(), UserText.oneLine(point.text())));
-      point.compose().forEach(line -> text.append("    %s%n".formatted(UserText.oneLine(line))));
+      point
+          .compose()
+          .forEach(line -> text.append("    mend: %s%n".formatted(UserText.oneLine(line))));
       if (!point.advice().isEmpty()) {
         text.append("  %s%n".formatted(UserText.oneLine(point.advice())));
       }

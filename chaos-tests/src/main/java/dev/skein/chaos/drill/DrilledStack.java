@@ -1,14 +1,17 @@
 package dev.skein.chaos.drill;
 
+import com.google.gson.JsonElement;
 import dev.skein.chaos.experiment.Targets;
 import dev.skein.chaos.experiment.Targets.Place;
 import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.cli.compose.convert.ConvertedStack;
+import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.common.text.UserText;
 import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import java.io.IOException;
@@ -42,10 +45,11 @@ public record DrilledStack(String name, List<Service> services, Set<String> with
                       ? "deploy one: skein stack deploy"
                       : "the stacks are " + UserText.some(known, NAMES_MAX)));
     }
+    var tasks = cluster.list("/tasks").asList();
     return new DrilledStack(
         name,
         own.stream()
-            .filter(service -> !isJob(service.getSpec()))
+            .filter(service -> !isJob(service.getSpec()) && !isDone(service, tasks))
             .sorted(Comparator.comparing(service -> service.getSpec().getName()))
             .toList(),
         withData(all));
@@ -76,6 +80,35 @@ public record DrilledStack(String name, List<Service> services, Set<String> with
 
   private static boolean isJob(ServiceSpec spec) {
     return spec.getMode().hasReplicatedJob() || spec.getMode().hasGlobalJob();
+  }
+
+  /// Whether a service has ended well and is not started again, as one that prepares a database.
+  private static boolean isDone(Service service, List<JsonElement> tasks) {
+    var states =
+        tasks.stream()
+            .filter(task -> Json.text(task, "ServiceID").equals(service.getId()))
+            .map(task -> Json.text(task, "Status.State"))
+            .toList();
+    var condition = service.getSpec().getTaskTemplate().getRestartPolicy().getCondition();
+    return states.contains("complete")
+        && !states.contains("running")
+        && (condition == RestartCondition.RESTART_CONDITION_NONE
+            || condition == RestartCondition.RESTART_CONDITION_ON_FAILURE);
+  }
+
+  /// Refuses a stack that lacks tasks, because its probes would take a broken state for the right
+  /// one.
+  public void requireTasks(ChaosCluster cluster) throws IOException {
+    for (var service : cluster.list("/services?status=true")) {
+      var named = Json.text(service, "Spec.Name");
+      var running = Json.number(service, "ServiceStatus.RunningTasks", 0);
+      var desired = Json.number(service, "ServiceStatus.DesiredTasks", 0);
+      if (has(named) && running < desired) {
+        throw new FailureException(
+            "a drill needs a healthy stack, and %1$s has %2$d of %3$d tasks; see: skein service explain %1$s"
+                .formatted(named, running, desired));
+      }
+    }
   }
 
   /// Whether a service is one of [#services].

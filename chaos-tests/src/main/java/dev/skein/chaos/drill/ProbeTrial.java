@@ -8,6 +8,7 @@ import dev.skein.chaos.probe.PortProbe;
 import dev.skein.chaos.probe.ProbeClient;
 import dev.skein.chaos.probe.Reply;
 import dev.skein.chaos.probe.UrlProbe;
+import dev.skein.cli.framework.FailureException;
 import dev.skein.common.text.UserText;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -31,9 +32,12 @@ record ProbeTrial(ChaosCluster cluster, ProbeClient client, List<String> warning
   private static final int ANSWER_BYTES_MAX = 4_096;
   private static final int NAMES_MAX = 5;
 
-  List<AppProbe> of(String service, ProbeCandidates candidates) {
+  /// @throws FailureException if a URL answers with an error of the server
+  List<AppProbe> of(String service, ProbeCandidates candidates) throws FailureException {
     var found = new ArrayList<AppProbe>();
-    candidates.entrances().forEach(choices -> firstThatAnswers(choices).ifPresent(found::add));
+    for (var choices : candidates.entrances()) {
+      firstThatAnswers(choices).ifPresent(found::add);
+    }
     for (var route : candidates.guarded()) {
       warnings.add(
           "The route %s lets no stranger in. To probe it, give its headers with --probes."
@@ -49,7 +53,7 @@ record ProbeTrial(ChaosCluster cluster, ProbeClient client, List<String> warning
     return found;
   }
 
-  private Optional<AppProbe> firstThatAnswers(List<AppProbe> choices) {
+  private Optional<AppProbe> firstThatAnswers(List<AppProbe> choices) throws FailureException {
     var failure = "";
     for (var probe : choices) {
       var replies = ask(probe);
@@ -58,6 +62,12 @@ record ProbeTrial(ChaosCluster cluster, ProbeClient client, List<String> warning
           warnings.add("%s; %s is used instead.".formatted(failure, describe(probe)));
         }
         return Optional.of(settled(probe, replies));
+      }
+      var status = replies.values().stream().mapToInt(Reply::status).max().orElse(0);
+      if (probe instanceof UrlProbe && status >= 500) {
+        throw new FailureException(
+            "%s answers with status %d before any fault; repair that, or give other probes with --probes"
+                .formatted(probe.label(), status));
       }
       if (failure.isEmpty()) {
         failure =

@@ -140,7 +140,15 @@ record RowJudge(Optional<Duration> outageMax, Set<String> withData) {
 
   private List<String> advice(Measurement seen, List<WeakPoint> points) {
     var advice = new ArrayList<String>();
-    points.stream().map(WeakPoint::advice).filter(it -> !it.isEmpty()).forEach(advice::add);
+    for (var point : points) {
+      if (!point.advice().isEmpty()) {
+        // No line shows what the advice on the cluster is about.
+        advice.add(
+            point.service().isEmpty()
+                ? (point.text() + " " + point.advice()).strip()
+                : point.advice());
+      }
+    }
     var owners = seen.hit().stream().map(Place::service).filter(withData::contains).toList();
     if (seen.stranded() && seen.step().fault() == DrillFault.DRAIN && !owners.isEmpty()) {
       advice.add("A drain with --move-volumes takes a volume along, even without a standby.");

@@ -48,7 +48,10 @@ public final class CostTable {
     var lines = new ArrayList<String>();
     if (!row.why().isEmpty()) {
       var marks = new StringBuilder();
-      row.advice().forEach(each -> marks.append(" [%d]".formatted(advice.indexOf(each) + 1)));
+      row.advice().stream()
+          .map(advice::indexOf)
+          .sorted()
+          .forEach(at -> marks.append(" [%d]".formatted(at + 1)));
       lines.add(row.why() + marks);
     }
     row.compose().forEach(line -> lines.add("mend: " + line));

@@ -94,10 +94,12 @@ public record ExperimentPlan(List<Entry> entries, List<String> refusals) {
         all.add("step %d: %s".formatted(entry.number(), e.why()));
       }
     }
-    for (var hypothesis : experiment.steadyState()) {
-      hypothesis.request().flatMap(probe -> probe.unknownNode(cluster)).ifPresent(all::add);
+    try {
+      var probes = experiment.steadyState().stream().flatMap(each -> each.request().stream());
+      new ProbeFile(probes.toList(), experiment.ledger()).checkNames(cluster);
+    } catch (NoTargetException e) {
+      all.add(e.why());
     }
-    experiment.ledger().flatMap(ledger -> ledger.unknownNode(cluster)).ifPresent(all::add);
     return new ExperimentPlan(entries, List.copyOf(all));
   }
 

@@ -1,8 +1,13 @@
 package dev.skein.chaos.experiment;
 
 import dev.skein.chaos.experiment.Experiment.Probe;
+import dev.skein.chaos.fault.NoTargetException;
+import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.chaos.probe.AppProbe;
+import dev.skein.chaos.probe.CommandProbe;
 import dev.skein.chaos.probe.Ledger;
+import java.io.IOException;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +37,21 @@ public record ProbeFile(List<AppProbe> probes, Optional<Ledger.Requests> ledger)
     }
     problems.sort(Comparator.comparingInt(FileProblem::line));
     return file;
+  }
+
+  /// Refuses a node that the cluster lacks, and a service without a running task.
+  public void checkNames(ChaosCluster cluster) throws IOException {
+    var all = new ArrayList<>(probes);
+    ledger.ifPresent(requests -> all.addAll(List.of(requests.write(), requests.list())));
+    for (var probe : all) {
+      var unknown = probe.unknownNode(cluster);
+      if (unknown.isPresent()) {
+        throw new NoTargetException(unknown.get());
+      }
+      if (probe instanceof CommandProbe command) {
+        Targets.find(cluster, new TargetSelector("service:" + command.service()));
+      }
+    }
   }
 
   private static Optional<AppProbe> probe(YamlField field) {

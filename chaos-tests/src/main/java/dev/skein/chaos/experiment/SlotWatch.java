@@ -39,10 +39,12 @@ final class SlotWatch {
     this.slots = new UniqueSlotsCheck(overlapMax);
   }
 
-  /// A watch for an experiment with these steps.
+  /// A watch for an experiment with these steps. A drill has none, and judges no slots.
   static SlotWatch of(ChaosCluster cluster, List<Step> method) {
     return new SlotWatch(
-        cluster instanceof Lab ? Optional.of(RunningTasks::ids) : Optional.empty(),
+        cluster instanceof Lab && !method.isEmpty()
+            ? Optional.of(RunningTasks::ids)
+            : Optional.empty(),
         OVERLAP_MAX.plus(longestTrouble(method)));
   }
 

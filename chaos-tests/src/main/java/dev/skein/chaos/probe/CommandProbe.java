@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
-import dev.skein.chaos.lab.ChaosNode;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
@@ -76,9 +75,7 @@ public record CommandProbe(String service, List<String> command, String text) im
       try {
         run(api, exec, output, bytesMax, errors);
       } catch (IOException e) {
-        // A change of the leader ends or stalls a command in a task that is well.
-        if (!deadline.hasPassed()
-            || client.cluster().managers().stream().map(ChaosNode::name).anyMatch(client::isAway)) {
+        if (!deadline.hasPassed() || !client.countsHangs()) {
           throw e;
         }
         return deadline.failure(e);
@@ -90,7 +87,9 @@ public record CommandProbe(String service, List<String> command, String text) im
     }
     return code == 0
         ? Reply.containing(code, output.toString(UTF_8), text)
-        : Reply.bad(code, "exit code %d %s".formatted(code, errors.toString(UTF_8)).strip());
+        : Reply.bad(
+            code,
+            "exit code %d %s".formatted(code, errors.toString(UTF_8).replace('\n', ' ')).strip());
   }
 
   private static boolean isAway(ProbeClient client, JsonElement task) {

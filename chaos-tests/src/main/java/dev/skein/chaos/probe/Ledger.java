@@ -1,12 +1,10 @@
 package dev.skein.chaos.probe;
 
-import dev.skein.chaos.lab.ChaosCluster;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentSkipListSet;
@@ -44,13 +42,7 @@ public final class Ledger {
   ///
   /// @param write has [AppProbe#NUMBER]; a good answer acknowledges the number
   /// @param list answers with all numbers that the application has
-  public record Requests(AppProbe write, AppProbe list) {
-
-    /// As [AppProbe#unknownNode].
-    public Optional<String> unknownNode(ChaosCluster cluster) {
-      return write.unknownNode(cluster).or(() -> list.unknownNode(cluster));
-    }
-  }
+  public record Requests(AppProbe write, AppProbe list) {}
 
   private Ledger(ProbeClient client, AppProbe list) {
     this.client = client;

@@ -23,12 +23,23 @@ public final class ProbeClient {
   private final Map<String, Integer> away = new ConcurrentHashMap<>();
   private final Map<String, String> ids = new ConcurrentHashMap<>();
   private final Map<String, Integer> turns = new ConcurrentHashMap<>();
+  private volatile boolean countsHangs = true;
   private @Nullable SSLSocketFactory verifying;
   private @Nullable SSLSocketFactory trusting;
 
   /// A client of a cluster's applications.
   public ProbeClient(ChaosCluster cluster) {
     this.cluster = cluster;
+  }
+
+  void ignoreHangs() {
+    countsHangs = false;
+  }
+
+  /// Whether a command that hangs is the application's failure. A change of the leader stalls a
+  /// command in a task that is well.
+  boolean countsHangs() {
+    return countsHangs && cluster.managers().stream().map(ChaosNode::name).noneMatch(this::isAway);
   }
 
   ChaosCluster cluster() {

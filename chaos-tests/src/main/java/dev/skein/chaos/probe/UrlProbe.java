@@ -78,7 +78,8 @@ public record UrlProbe(
         || parsed.getPort() == 0
         || parsed.getPort() > 65_535) {
       throw new IllegalArgumentException(
-          "must be like https://shop.example.com/health or http://localhost:8080/");
+          "must be like https://shop.example.com/health or http://localhost:8080/, with a host name"
+              + " of letters, digits and hyphens, and a port up to 65535");
     }
     if (parsed.getRawUserInfo() != null) {
       throw new IllegalArgumentException("can't have a password: send an Authorization header");

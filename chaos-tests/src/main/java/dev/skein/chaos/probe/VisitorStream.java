@@ -18,6 +18,9 @@ public final class VisitorStream {
   private static final int VISITS_MAX = 200_000;
   private static final int ANSWER_BYTES_MAX = 1 << 20;
 
+  /// More commands at once would only slow a busy task down further.
+  private static final int COMMANDS_MAX = 3;
+
   /// A node that has returned and never answers counts again after this time.
   private static final Duration RETURNS_WITHIN = Duration.ofSeconds(30);
 
@@ -33,6 +36,7 @@ public final class VisitorStream {
   private final Map<Long, Long> waiting = new ConcurrentHashMap<>();
   // The nodes that are back but have not answered yet, each with the time of its return.
   private final Map<String, Long> returning = new ConcurrentHashMap<>();
+  private volatile boolean wasGood;
   private volatile boolean stopped;
 
   VisitorStream(
@@ -61,6 +65,9 @@ public final class VisitorStream {
       }
       // After a pause of this process, the missed visitors don't all come at once.
       due = Math.max(due + interval.toNanos(), now);
+      if (probe instanceof CommandProbe && waiting.size() >= COMMANDS_MAX) {
+        continue;
+      }
       var number = next++;
       waiting.put(number, now);
       Thread.ofVirtual().start(() -> visit(number, now, answered));
@@ -136,6 +143,9 @@ public final class VisitorStream {
   }
 
   private synchronized void remember(Visit visit) {
+    if (visit.kind() != Reply.Kind.UNSEEN) {
+      wasGood = !visit.failed();
+    }
     visits.addLast(visit);
     if (visits.size() > VISITS_MAX) {
       visits.removeFirst();
@@ -180,7 +190,7 @@ public final class VisitorStream {
   }
 
   /// What is wrong since a time; empty if visitors got answers, none failed, and none that arrived
-  /// earlier still waits.
+  /// earlier still waits. For commands, it is enough that the last known result was good.
   public String trouble(long sinceNanos) {
     var recent = since(sinceNanos);
     var failed = recent.stream().filter(Visit::failed).reduce((_, last) -> last);
@@ -188,6 +198,9 @@ public final class VisitorStream {
       var node = failed.get().node();
       return "%s: %s%s"
           .formatted(label, failed.get().why(), node.isEmpty() ? "" : " through " + node);
+    }
+    if (probe instanceof CommandProbe && wasGood) {
+      return "";
     }
     if (waitsSince(sinceNanos) || recent.stream().noneMatch(it -> it.kind() == Reply.Kind.GOOD)) {
       return label

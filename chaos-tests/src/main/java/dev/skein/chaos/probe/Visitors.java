@@ -31,6 +31,12 @@ public final class Visitors implements AutoCloseable {
     this.nanoTime = nanoTime;
   }
 
+  /// Takes commands that hang for a sign of a busy machine. That suits faults that hang a task
+  /// only together with its node.
+  public void ignoreHangingCommands() {
+    client.ignoreHangs();
+  }
+
   /// Starts the visitors of a probe.
   public VisitorStream add(AppProbe probe) {
     return add(probe, probe.label(), 1, _ -> {});

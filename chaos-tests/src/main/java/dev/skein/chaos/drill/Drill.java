@@ -75,6 +75,7 @@ public final class Drill {
   ///
   /// @param directory an existing directory for the record
   /// @param startedMillis Unix time of the start, for the record
+  @SuppressWarnings("try") // Closing the monitor waits, and may be interrupted.
   public ExperimentRecord execute(
       String id, Path directory, long startedMillis, LongSupplier nanoTime)
       throws IOException, InterruptedException {

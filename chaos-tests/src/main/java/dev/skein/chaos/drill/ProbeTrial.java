@@ -20,8 +20,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executors;
 
 /// Tries [ProbeCandidates] through every node of a healthy stack. What the stack answers becomes
-// the
-/// expected answer.
+/// the expected answer.
 ///
 /// @param warnings receives what the probes can't see, in whole sentences
 record ProbeTrial(ChaosCluster cluster, ProbeClient client, List<String> warnings) {

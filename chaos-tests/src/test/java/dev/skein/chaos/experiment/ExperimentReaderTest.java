@@ -152,17 +152,20 @@ class ExperimentReaderTest {
         .containsExactly(1L, 1L, 9L);
   }
 
+  /// An option without a default is a path, a name or an id.
+  private static String example(Fault.Option option) {
+    if (!option.byDefault().isEmpty()) {
+      return option.byDefault();
+    }
+    return "/tmp/skein".matches(option.pattern()) ? "/tmp/skein" : "0123456789ab";
+  }
+
   @Test
   void everyFaultsExampleIsGood() {
     for (var fault : FaultCatalogue.all()) {
       var options =
           fault.options().stream()
-              .map(
-                  option ->
-                      option.name()
-                          + ": \""
-                          + (option.byDefault().isEmpty() ? "/tmp/skein" : option.byDefault())
-                          + "\"")
+              .map(option -> option.name() + ": \"" + example(option) + "\"")
               .collect(Collectors.joining(", "));
       var step =
           "  - {at: 1s, fault: %s, target: any, options: {%s}}\n".formatted(fault.name(), options);

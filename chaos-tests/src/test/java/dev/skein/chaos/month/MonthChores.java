@@ -56,11 +56,12 @@ final class MonthChores {
 
   /// A checkpoint is refused during a backup, with the advice to wait.
   private void checkpoint(int day) throws IOException {
-    var line = "volume checkpoint %s --name day-%d";
+    var line =
+        "volume checkpoint %s --name day-%d".formatted(MonthStack.service(Check.DATABASE), day);
     cluster.require(
         "the database gets a checkpoint",
         () -> {
-          cluster.skein(line.formatted(MonthStack.service(Check.DATABASE), day));
+          cluster.skein(line);
           return true;
         });
   }

@@ -74,17 +74,22 @@ public final class MonthJudge {
       var errors = day.cost(service).secondsWithErrors();
       var limit = budget.seconds(service);
       if (seconds > limit) {
-        var text = "%.1f s without an answer; the budget is %d s";
-        findings.add(Finding.of(day, service, String.format(Locale.ROOT, text, seconds, limit)));
+        var text =
+            String.format(
+                Locale.ROOT, "%.1f s without an answer; the budget is %d s", seconds, limit);
+        findings.add(Finding.of(day, service, text));
       } else if (errors > limit + ERROR_SECONDS_SLACK) {
-        var text = "visitors of %s failed or waited in %d seconds; the budget is %d s";
-        findings.add(Finding.of(day, Check.ERRORS, text.formatted(service.label(), errors, limit)));
+        var text =
+            "visitors of %s failed or waited in %d seconds; the budget is %d s"
+                .formatted(service.label(), errors, limit);
+        findings.add(Finding.of(day, Check.ERRORS, text));
       }
     }
     var rowsMax = day.hitOwner() ? budget.lostSeconds() * ROWS_PER_SECOND : 0;
     if (day.lostRows() > rowsMax) {
-      var text = "%d acknowledged rows are lost; the budget is %d";
-      findings.add(Finding.of(day, Check.ROWS, text.formatted(day.lostRows(), rowsMax)));
+      var text =
+          "%d acknowledged rows are lost; the budget is %d".formatted(day.lostRows(), rowsMax);
+      findings.add(Finding.of(day, Check.ROWS, text));
     }
     if (day.strangers() > 0) {
       var text = day.strangers() + " requests without a password got the guarded page";

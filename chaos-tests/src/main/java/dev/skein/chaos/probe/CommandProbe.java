@@ -9,6 +9,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.ExitCode;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.List;
@@ -81,8 +82,8 @@ public record CommandProbe(String service, List<String> command, String text) im
         return deadline.failure(e);
       }
     }
-    var code = (int) Json.number(api.object(exec + "/json"), "ExitCode", -1);
-    if (code < 0) {
+    var code = (int) Json.number(api.object(exec + "/json"), "ExitCode", ExitCode.UNKNOWN);
+    if (code == ExitCode.UNKNOWN) {
       throw new IOException("the command's end is unknown");
     }
     return code == 0

@@ -38,7 +38,9 @@ public record Outage(String probe, List<Gap> gaps, int requests, int failed, Str
     for (var gap : gaps(arrivals, untilNanos)) {
       var within =
           new Gap(Math.max(gap.fromNanos, fromNanos), Math.min(gap.untilNanos, untilNanos));
-      if (gap.length().toNanos() >= shortest && within.length().isPositive()) {
+      if (gap.length().toNanos() >= shortest
+          && within.length().isPositive()
+          && hasTwo(arrivals, gap)) {
         gaps.add(within);
       }
     }
@@ -50,6 +52,16 @@ public record Outage(String probe, List<Gap> gaps, int requests, int failed, Str
     var failed = begun.stream().filter(Visit::failed).toList();
     var why = failed.isEmpty() ? "" : describe(failed.getFirst());
     return new Outage(probe, List.copyOf(gaps), begun.size(), failed.size(), why);
+  }
+
+  /// One failure, after which nothing could be observed, is no outage.
+  private static boolean hasTwo(List<Visit> arrivals, Gap gap) {
+    return arrivals.stream()
+        .filter(visit -> visit.kind() != Reply.Kind.UNSEEN)
+        .filter(visit -> visit.beginNanos() >= gap.fromNanos && visit.beginNanos() < gap.untilNanos)
+        .skip(1)
+        .findAny()
+        .isPresent();
   }
 
   private static String describe(Visit visit) {

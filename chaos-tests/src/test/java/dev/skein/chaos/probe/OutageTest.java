@@ -72,6 +72,14 @@ final class OutageTest {
     var blind = whole(at -> visit(at, at + 10, at >= 5_000 && at < 9_000 ? UNSEEN : GOOD));
     assertThat(blind.gaps()).isEmpty();
     assertThat(blind.requests()).isEqualTo(160);
+    var once =
+        whole(
+            at ->
+                visit(
+                    at,
+                    at,
+                    at == 5_000 ? BAD : at / 1_000 == 5 || at / 1_000 == 6 ? UNSEEN : GOOD));
+    assertThat(once.gaps()).isEmpty();
     var paused = List.of(visit(0, 10, GOOD), visit(6_000, 6_010, GOOD));
     assertThat(between(paused, 0, 7_000).gaps()).isEmpty();
   }

@@ -79,8 +79,11 @@ final class AlertJudge {
     if (hadTrouble && notice.sinceMs() <= day.troubleEndMs() + AFTERMATH_MS) {
       return true;
     }
+    // A standby can't take over while its node is drained.
+    var drainsStandby =
+        day.plan().first().kind() == EventKind.DRAIN && isAbout(Check.STANDBY, notice);
     return notice.sinceMs() <= day.endMs() + AFTERMATH_MS
-        && day.risks().stream().anyMatch(risk -> isAbout(risk, notice));
+        && (drainsStandby || day.risks().stream().anyMatch(risk -> isAbout(risk, notice)));
   }
 
   private static boolean isAbout(Check risk, Notice notice) {

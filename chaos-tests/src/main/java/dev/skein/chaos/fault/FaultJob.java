@@ -70,7 +70,9 @@ public final class FaultJob {
     var cluster = target.cluster();
     var name = "%sfault-%d".formatted(cluster.prefix(), COUNT.incrementAndGet());
     cluster.create(spec(name, fault, target));
-    var job = new FaultJob(cluster, target.member(), name, target.lasts());
+    // The job of a fault that does not last must be awaited: cancelled, it might never act.
+    var lasts = fault.lasting() ? target.lasts() : Duration.ZERO;
+    var job = new FaultJob(cluster, target.member(), name, lasts);
     try {
       job.await("has begun", START_WITHIN, _ -> job.awaitedTask(false));
       job.requireNoFailure();

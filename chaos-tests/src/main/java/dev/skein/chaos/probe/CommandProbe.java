@@ -22,6 +22,9 @@ import java.util.Map;
 /// @param text must occur in the command's standard output
 public record CommandProbe(String service, List<String> command, String text) implements AppProbe {
 
+  /// The exit code of a command that was not started, as while its node awaits a new leader.
+  private static final int NOT_RUN = 126;
+
   private static final int MANAGER_SECONDS = 3;
   private static final int ERROR_BYTES_MAX = 1_000;
 
@@ -83,14 +86,14 @@ public record CommandProbe(String service, List<String> command, String text) im
       }
     }
     var code = (int) Json.number(api.object(exec + "/json"), "ExitCode", ExitCode.UNKNOWN);
-    if (code == ExitCode.UNKNOWN) {
-      throw new IOException("the command's end is unknown");
+    var failure =
+        "exit code %d %s".formatted(code, errors.toString(UTF_8).replace('\n', ' ')).strip();
+    if (code == ExitCode.UNKNOWN || code == NOT_RUN) {
+      throw new IOException(failure);
     }
     return code == 0
         ? Reply.containing(code, output.toString(UTF_8), text)
-        : Reply.bad(
-            code,
-            "exit code %d %s".formatted(code, errors.toString(UTF_8).replace('\n', ' ')).strip());
+        : Reply.bad(code, failure);
   }
 
   private static boolean isAway(ProbeClient client, JsonElement task) {

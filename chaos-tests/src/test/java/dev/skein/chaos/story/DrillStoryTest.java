@@ -209,6 +209,10 @@ final class DrillStoryTest {
         .contains("UNDECIDED: no fault could be injected");
     assertThat(skein("stack ps -q shop").ok().text()).isEqualTo(before);
 
+    var kill = experiment("{at: 0s, fault: task.kill, target: 'service:shop_db'}", "");
+    skein(drill.replace("chaos drill", "chaos run") + "?", kill).ok();
+    assertThat(skein("service ps shop_db").ok().text()).contains("137");
+
     var plan = skein("chaos drill --print-plan shop").ok().out();
     assertThat(skein("chaos run --dry-run ?", file("plan.yaml", plan)).ok().out())
         .contains("service:shop_db.1", "crash");

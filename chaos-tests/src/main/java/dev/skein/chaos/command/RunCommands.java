@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 /// What experiments and drills share around a run: the lock, the record and the report.
 final class RunCommands {
 
-  /// Time to undo a fault after ^C, which may include the start of a daemon.
-  private static final Duration UNDO_WITHIN = Duration.ofSeconds(60);
+  /// Time to undo a fault after ^C, which on another cluster may end only by its node's clock.
+  private static final Duration UNDO_WITHIN = Duration.ofMinutes(3);
 
   private RunCommands() {}
 

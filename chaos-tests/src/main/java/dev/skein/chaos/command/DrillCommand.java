@@ -38,12 +38,12 @@ final class DrillCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] STACK",
-            "Kill a task of each of a stack's services. Then stall, cut off, drain and kill each node"
-                + " that it uses, following the replicas that move. Show what each fault costs the"
-                + " visitors, and which line of the Compose file would mend that. It exits with 1 if"
-                + " the stack does not recover, loses a write of the ledger or exceeds --max-outage."
-                + " With --host, only nodes with the label chaos.allowed may be hurt. ^C ends all"
-                + " faults.")
+            "Kill a task of each of a stack's services. Then stall, cut off, drain and kill each"
+                + " node that it uses, following the replicas that move. Show what each fault costs"
+                + " the visitors, and which line of the Compose file would mend that. It exits with"
+                + " 1 if the stack does not recover, loses a write of the ledger or exceeds"
+                + " --max-outage. With --host, only nodes with the label chaos.allowed may be hurt."
+                + " ^C ends all faults.")
         .flags(
             Flag.bool(
                 "dry-run", "List the single points of failure and the faults; inject nothing"),

@@ -15,9 +15,10 @@ final class ClientFaults {
         new Fault(
                 "mesh.full",
                 "Clients hold all connections that a published port gives",
-                "Idle connections to the port at this node, as many as there can be. The daemon keeps"
-                    + " enough of its files for itself: further clients of this port are refused at"
-                    + " once, while its other ports, the API and the managers' log work on.",
+                "Idle connections to the port at this node, as many as there can be. The daemon"
+                    + " keeps enough of its files for itself: further clients of this port are"
+                    + " refused at once, while its other ports, the API and the managers' log work"
+                    + " on.",
                 List.of(),
                 true,
                 List.of(

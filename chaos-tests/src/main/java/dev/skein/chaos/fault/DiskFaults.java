@@ -60,19 +60,20 @@ final class DiskFaults {
         Fault.of(
                 "disk.fail",
                 "The node's disk fails all reads and writes",
-                "Every access gets an input/output error, fsync too (the file system is shut down). A"
-                    + " manager must stop within seconds and never acknowledge what it could not store."
-                    + " What was not fsynced is lost, and the fault ends with a reboot.",
+                "Every access gets an input/output error, fsync too (the file system is shut down)."
+                    + " A manager must stop within seconds and never acknowledge what it could not"
+                    + " store. What was not fsynced is lost, and the fault ends with a reboot.",
                 DiskFaults::fail,
                 FaultRequirement.DISK)
             .leaving(),
         new Fault(
                 "disk.sync-fail",
                 "The node's disk fails to fsync, while reads and writes go on",
-                "Each fsync of the daemon returns an input/output error (strace steps into its system"
-                    + " calls, which slows it down too). What the kernel took and could not store is"
-                    + " lost without another word, so that trying again proves nothing: a manager must"
-                    + " stop within seconds and acknowledge nothing that a majority has not stored.",
+                "Each fsync of the daemon returns an input/output error (strace steps into its"
+                    + " system calls, which slows it down too). What the kernel took and could not"
+                    + " store is lost without another word, so that trying again proves nothing: a"
+                    + " manager must stop within seconds and acknowledge nothing that a majority"
+                    + " has not stored.",
                 List.of(FaultRequirement.TRACER),
                 true,
                 List.of(

@@ -54,8 +54,8 @@ final class LogFaults {
         Fault.of(
                 "log.flip",
                 "A bit of a manager's log is flipped",
-                "The daemon is killed, and one bit in its log is flipped. The checksum of the"
-                    + " entry tells: the manager refuses to start, or drops the log's end and gets it"
+                "The daemon is killed, and one bit in its log is flipped. The checksum of the entry"
+                    + " tells: the manager refuses to start, or drops the log's end and gets it"
                     + " again.",
                 target -> damage(target, "log_", LogFaults::flip),
                 FaultRequirement.LAB)

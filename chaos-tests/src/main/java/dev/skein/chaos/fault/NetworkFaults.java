@@ -70,10 +70,11 @@ final class NetworkFaults {
         new Fault(
                 "reset",
                 "The node's connections are reset",
-                "Each TCP packet from a peer to the node or to a port of its containers is answered by"
-                    + " a reset, as by a firewall that has lost its table. Connections must be made again;"
-                    + " calls that were under way are not given twice. Like a firewall, the fault does"
-                    + " not see the connections within overlay networks and the kernel's mesh.",
+                "Each TCP packet from a peer to the node or to a port of its containers is answered"
+                    + " by a reset, as by a firewall that has lost its table. Connections must be"
+                    + " made again; calls that were under way are not given twice. Like a firewall,"
+                    + " the fault does not see the connections within overlay networks and the"
+                    + " kernel's mesh.",
                 List.of(FaultRequirement.FILTER),
                 true,
                 List.of(PEERS),

@@ -46,8 +46,8 @@ final class OverlayFaults {
         fault(
                 "overlay.kill",
                 "The daemon is killed while it connects a task",
-                "SIGKILL to the daemon as soon as a new task's namespace appears. The next daemon must"
-                    + " get the task connected and leave nothing half-made behind.",
+                "SIGKILL to the daemon as soon as a new task's namespace appears. The next daemon"
+                    + " must get the task connected and leave nothing half-made behind.",
                 target -> new OverlayFaults(target).killMidway())
             .leaving());
   }

@@ -57,10 +57,10 @@ final class PowerFaults {
         Fault.of(
                 "shutdown",
                 "The machine shuts down in order, and boots again",
-                "As under systemd, the daemon gets SIGTERM, learns that the machine is stopping, and"
-                    + " stops its tasks within their grace periods. It has half of the time until"
-                    + " the fault undoes itself. Then all other processes end, the disk is synced,"
-                    + " and the node's network falls silent. No write may be lost."
+                "As under systemd, the daemon gets SIGTERM, learns that the machine is stopping,"
+                    + " and stops its tasks within their grace periods. It has half of the time"
+                    + " until the fault undoes itself. Then all other processes end, the disk is"
+                    + " synced, and the node's network falls silent. No write may be lost."
                     + BOOT,
                 PowerFaults::shutDown,
                 FaultRequirement.DISK)

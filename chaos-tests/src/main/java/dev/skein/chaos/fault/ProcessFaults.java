@@ -21,9 +21,9 @@ final class ProcessFaults {
         Fault.of(
                 "kill",
                 "The daemon is killed; its tasks go on",
-                "SIGKILL to the daemon alone, as by the kernel when memory is short. Its tasks go on"
-                    + " and the next daemon takes them over. If it led, another manager must lead"
-                    + " within a second or two; no acknowledged write is lost.",
+                "SIGKILL to the daemon alone, as by the kernel when memory is short. Its tasks go"
+                    + " on and the next daemon takes them over. If it led, another manager must"
+                    + " lead within a second or two; no acknowledged write is lost.",
                 ProcessFaults::kill,
                 FaultRequirement.PROCESS)
             .leaving(),

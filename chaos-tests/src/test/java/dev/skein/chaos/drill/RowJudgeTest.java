@@ -126,7 +126,8 @@ final class RowJudgeTest {
         .isEqualTo(
             new DrillResult(
                 Outcome.PASSED,
-                "the stack recovered from 1 of 2 faults, and the others were skipped; 1 row is bad"));
+                "the stack recovered from 1 of 2 faults, and the others were skipped; 1 row is"
+                    + " bad"));
     assertThat(DrillResult.of(List.of(skipped), 1).outcome()).isEqualTo(Outcome.UNDECIDED);
     assertThat(DrillResult.of(List.of(lost.by(ANY)), 1).outcome()).isEqualTo(Outcome.FAILED);
     assertThat(DrillResult.of(List.of(lost.by(ANY), broken.by(ANY)), 2).why())

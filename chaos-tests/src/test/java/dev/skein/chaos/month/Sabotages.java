@@ -83,7 +83,8 @@ record Sabotages(MonthCluster cluster) {
   private void failSpareJob() throws IOException {
     var image = cluster.lab().sandbox().orElseThrow().image();
     cluster.skein(
-        "service create --detach --name spare --mode replicated-job --restart-condition none ? false",
+        "service create --detach --name spare --mode replicated-job --restart-condition none ?"
+            + " false",
         image);
     cluster.hold(Duration.ofSeconds(AlertJudge.AFTER_SECONDS * 3L));
     cluster.skein("service rm spare");

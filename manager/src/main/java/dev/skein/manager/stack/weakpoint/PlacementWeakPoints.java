@@ -147,9 +147,10 @@ final class PlacementWeakPoints {
           "%s needs %s of %s, so it fails after the loss of that node unless the next node has the same."
               .formatted(service.name, needed.getFirst(), service.node()),
           service.devices().isEmpty()
-              ? "Ship the files as a config or with a relative bind. If all nodes have the path, set"
-                  + " x-skein.volume_roaming."
-              : "Give a second node the device, and constrain the service to the nodes that have it.");
+              ? "Ship the files as a config or with a relative bind. If all nodes have the path,"
+                    + " set x-skein.volume_roaming."
+              : "Give a second node the device, and constrain the service to the nodes that have"
+                    + " it.");
     }
     return service.spec.getEndpointSpec().getPortsList().stream()
         .filter(port -> ServicePorts.isHostMode(port) && service.isSingle())

@@ -82,8 +82,8 @@ final class VolumeWeakPoints {
         : Optional.of(
             oneCopy(service, volumes, nodes)
                 .setAdvice(
-                    "The standby has no complete copy yet. \"skein volume jobs\" shows its progress,"
-                        + " and \"skein alert ls\" what holds it up."));
+                    "The standby has no complete copy yet. \"skein volume jobs\" shows its"
+                        + " progress, and \"skein alert ls\" what holds it up."));
   }
 
   private static boolean hasCopy(ExaminedService service, VolumeLocator.Home home, int slot) {

@@ -144,8 +144,8 @@ public final class VolumeBackupRules {
             .map(
                 other ->
                     ("%s and %s mount the same volume, and have different backup settings. On one"
-                            + " node only one setting applies: the first with a schedule, by name, and"
-                            + " all snapshots stay")
+                         + " node only one setting applies: the first with a schedule, by name, and"
+                         + " all snapshots stay")
                         .formatted(spec.getName(), other.getName()));
     return Stream.concat(conflicts, uncovered(spec).stream()).toList();
   }

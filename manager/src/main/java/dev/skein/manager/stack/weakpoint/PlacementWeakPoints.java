@@ -148,9 +148,9 @@ final class PlacementWeakPoints {
               .formatted(service.name, needed.getFirst(), service.node()),
           service.devices().isEmpty()
               ? "Ship the files as a config or with a relative bind. If all nodes have the path,"
-                    + " set x-skein.volume_roaming."
+                  + " set x-skein.volume_roaming."
               : "Give a second node the device, and constrain the service to the nodes that have"
-                    + " it.");
+                  + " it.");
     }
     return service.spec.getEndpointSpec().getPortsList().stream()
         .filter(port -> ServicePorts.isHostMode(port) && service.isSingle())

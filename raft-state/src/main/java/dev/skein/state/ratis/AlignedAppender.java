@@ -14,7 +14,7 @@ import org.apache.ratis.util.Timestamp;
 
 /// Sends the heartbeats of all idle followers at the same ticks, and sleeps through their answers.
 /// Most of a heartbeat's cost is waking a processor and filling its caches, which the followers
-/// then share. The ticks are as far apart as Ratis' heartbeats: half the shortest election timeout.
+/// then share. The ticks are [RaftLimits#HEARTBEAT] apart, whatever the election timeout.
 /// A follower that lacks anything gets Ratis' usual treatment.
 final class AlignedAppender extends GrpcLogAppender {
   private static final Timestamp FIRST_TICK = Timestamp.currentTime();
@@ -45,14 +45,22 @@ final class AlignedAppender extends GrpcLogAppender {
 
   @Override
   public long getHeartbeatWaitTimeMs() {
-    long usual = super.getHeartbeatWaitTimeMs();
+    long usual = untilHeartbeatMs();
     if (usual <= 0 || !isIdle()) {
       return usual;
     }
     long sinceSent = getFollower().getLastRpcSendTime().elapsedTime().toLong(TimeUnit.NANOSECONDS);
     long now = FIRST_TICK.elapsedTime().toLong(TimeUnit.NANOSECONDS);
-    long interval = getServer().properties().minRpcTimeoutMs() / 2 * MILLISECOND;
+    long interval = RaftLimits.HEARTBEAT.toNanos();
     return Math.ceilDiv(tickAfter(now - sinceSent, interval) - now, MILLISECOND);
+  }
+
+  /// A heartbeat is due an interval after the last answer. A silent follower gets two an interval.
+  private long untilHeartbeatMs() {
+    long interval = RaftLimits.HEARTBEAT.toMillis();
+    return Math.max(
+        interval - getFollower().getLastRpcResponseTime().elapsedTimeMs(),
+        interval / 2 - getFollower().getLastHeartbeatSendTime().elapsedTimeMs());
   }
 
   private static long tickAfter(long time, long interval) {
@@ -62,7 +70,7 @@ final class AlignedAppender extends GrpcLogAppender {
   /// Ratis calls this after each change, so the next change wakes an appender that sleeps on.
   @Override
   public void notifyLogAppender() {
-    if (!isIdle() || super.getHeartbeatWaitTimeMs() <= 0) {
+    if (!isIdle() || untilHeartbeatMs() <= 0) {
       super.notifyLogAppender();
     }
   }

@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
 /// Checks for conditions that Ratis does not report: it stopped by itself, the process was paused,
 /// the leader's disk hangs, or there is no leader. Also sends or expires waiting proposals. Looks
 /// every [RaftLimits#WATCH_INTERVAL] while something is under way, and otherwise rests until it is
-/// woken, for [RaftLimits#WATCH_REST] at most.
+/// woken, for [RaftLimits#SILENCE] at most.
 ///
 /// Runs its own thread from [#start] until it is closed or the member has stopped.
 final class RaftHealthWatch implements AutoCloseable {
@@ -40,6 +40,9 @@ final class RaftHealthWatch implements AutoCloseable {
 
   /// Whether the last look found a leader, and every entry on the disk.
   private boolean isSettled;
+
+  /// How long the next rest may be. A pause of the process may be measured this much too short.
+  private Duration rest = RaftLimits.WATCH_INTERVAL;
 
   /// When Ratis was last seen running, or busy with its shutdown.
   private long lastClosingNanos;
@@ -108,14 +111,14 @@ final class RaftHealthWatch implements AutoCloseable {
   ///
   /// @return whether [#wake] was called
   private boolean sleep(boolean rests) throws InterruptedException, ReflectiveOperationException {
-    long length = (rests ? RaftLimits.WATCH_REST : RaftLimits.WATCH_INTERVAL).toNanos();
+    long length = (rests ? rest : RaftLimits.WATCH_INTERVAL).toNanos();
     long end = nanoTime.getAsLong() + length;
     if (!rests) {
       LockSupport.parkNanos(length);
     }
     boolean woken = wakes.tryAcquire(rests ? length : 0, TimeUnit.NANOSECONDS);
     Duration late = Duration.ofNanos(nanoTime.getAsLong() - end);
-    if (late.compareTo(timing.stepDown()) > 0 && division.getInfo().isLeader()) {
+    if (late.compareTo(timing.electionMin()) > 0 && division.getInfo().isLeader()) {
       RatisInternals.stepDown(division);
       LOG.warn("this manager was paused for {} ms, and gives up leadership", late.toMillis());
     }
@@ -147,6 +150,7 @@ final class RaftHealthWatch implements AutoCloseable {
     }
     String leader = RaftMembership.name(division.getInfo().getLeaderId());
     leadership.checkLeader(leader);
+    rest = server.failover().look(division);
     if (leader != null) {
       lastLeaderNanos = now;
       isSettled = log.stored() >= log.next() - 1;

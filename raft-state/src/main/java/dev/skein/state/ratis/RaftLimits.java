@@ -28,6 +28,15 @@ public final class RaftLimits {
   /// Without a leader for this long, reconnect to the other members.
   static final Duration NO_LEADER_RECONNECT = Duration.ofSeconds(2);
 
+  /// The time between a leader's heartbeats.
+  static final Duration HEARTBEAT = Duration.ofMillis(150);
+
+  /// A member that has been silent for this long is asked for a connection.
+  static final Duration SILENCE = HEARTBEAT.multipliedBy(2);
+
+  /// Longest wait for that connection. It bounds the round trip between managers.
+  static final Duration PORT_ANSWER = Duration.ofMillis(300);
+
   /// After the leader's death, the followers stand for election this far apart. Long enough for a
   /// pre-vote and a vote, on a new connection.
   static final Duration ELECTION_TURN = Duration.ofMillis(150);
@@ -47,9 +56,6 @@ public final class RaftLimits {
 
   /// Interval between checks by [RaftHealthWatch] while something is under way.
   static final Duration WATCH_INTERVAL = Duration.ofMillis(50);
-
-  /// The same while nothing is. A pause of the process may be measured this much too short.
-  static final Duration WATCH_REST = Duration.ofMillis(300);
 
   /// A member counts as reachable when it answered within this.
   static final Duration REACHABLE_WITHIN = Duration.ofSeconds(3);

@@ -35,6 +35,7 @@ final class RatisServer implements AutoCloseable {
   private final TermService terms;
   private final DurabilityMark mark;
   private final VoteDurability votes;
+  private final FastFailover failover;
   private final @Nullable RaftAcceptor acceptor;
   private final AtomicLong reconnections = new AtomicLong();
   private volatile @Nullable RaftServer server;
@@ -62,6 +63,7 @@ final class RatisServer implements AutoCloseable {
     RaftGroupMemberId member =
         RaftGroupMemberId.valueOf(self, RaftGroupId.valueOf(directory.groupId()));
     votes = new VoteDurability(member, directory.current(), mark, failure, electing);
+    failover = new FastFailover(() -> division, this::reconnect, config.timing(), PortAnswer::of);
     acceptor =
         config.tls() == null
             ? null
@@ -76,7 +78,6 @@ final class RatisServer implements AutoCloseable {
     RaftGroupId group = RaftGroupId.valueOf(directory.groupId());
     List<RaftPeer> bootstrap = directory.bootstrap().stream().map(RaftMembership::peer).toList();
     RaftPortGuard peers = new RaftPortGuard(votes, machine, terms, config.tls(), acceptor);
-    FastFailover failover = new FastFailover(() -> division, this::reconnect, config.timing());
     GrpcServices.Customizer services =
         (builder, types) -> peers.customize(builder.intercept(failover), types);
     try {
@@ -127,6 +128,10 @@ final class RatisServer implements AutoCloseable {
   /// Number of calls of [#reconnect].
   long reconnections() {
     return reconnections.get();
+  }
+
+  FastFailover failover() {
+    return failover;
   }
 
   TermService terms() {

@@ -78,16 +78,12 @@ final class RatisSettings {
   private static void elections(RaftProperties p, RaftTiming timing) {
     p.set(RaftServerConfigKeys.Rpc.TIMEOUT_MIN_KEY, millis(timing.electionMin()));
     p.set(RaftServerConfigKeys.Rpc.TIMEOUT_MAX_KEY, millis(timing.electionMax()));
-    // A member that has just started had no leader, so it need not be patient with a busy one.
-    RaftTiming first = RaftTiming.DEFAULT;
-    p.set(RaftServerConfigKeys.Rpc.FIRST_ELECTION_TIMEOUT_MIN_KEY, millis(first.electionMin()));
-    p.set(RaftServerConfigKeys.Rpc.FIRST_ELECTION_TIMEOUT_MAX_KEY, millis(first.electionMax()));
     p.set(RaftServerConfigKeys.Rpc.REQUEST_TIMEOUT_KEY, "1s");
     p.set(RaftServerConfigKeys.Rpc.SLOWNESS_TIMEOUT_KEY, "10s");
-    // A leader that has lost its quorum stands for no election for this long.
+    // By default, a leader that has lost its quorum stands for no election for ten seconds.
     p.set(
         RaftServerConfigKeys.LeaderElection.LEADER_STEP_DOWN_WAIT_TIME_KEY,
-        millis(timing.stepDown()));
+        millis(timing.electionMin()));
     p.set(RaftServerConfigKeys.LeaderElection.PRE_VOTE_KEY, "true");
     // The default gives an added member little more than a second to catch up.
     p.set(RaftServerConfigKeys.STAGING_TIMEOUT_KEY, millis(timing.membership()));

@@ -1,8 +1,8 @@
 package dev.skein.state.ratis;
 
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
@@ -44,6 +44,7 @@ final class FastFailover implements ServerInterceptor {
   private final Runnable reconnect;
   private final RaftTiming timing;
   private final Function<RaftMember, PortAnswer> probe;
+  private final SecureRandom random = new SecureRandom();
   private final AtomicInteger suspicions = new AtomicInteger();
   private final AtomicBoolean streamBroke = new AtomicBoolean();
 
@@ -60,7 +61,8 @@ final class FastFailover implements ServerInterceptor {
     this.probe = probe;
   }
 
-  /// The kernel closes the sockets of a process that ends, so the leader's stream of entries breaks.
+  /// The kernel closes the sockets of a process that ends, so the leader's stream of entries
+  /// breaks.
   @Override
   public <Q, R> ServerCall.Listener<Q> interceptCall(
       ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
@@ -179,7 +181,8 @@ final class FastFailover implements ServerInterceptor {
     LockSupport.parkNanos(RaftLimits.HEARTBEAT.toNanos());
   }
 
-  private boolean isPresent(RaftServer.Division member, RoleInfoProto role, ServerRpcProto follower) {
+  private boolean isPresent(
+      RaftServer.Division member, RoleInfoProto role, ServerRpcProto follower) {
     Duration silence = silence(role, follower);
     RaftPeer peer = peer(member, follower);
     return peer == null
@@ -263,7 +266,7 @@ final class FastFailover implements ServerInterceptor {
   }
 
   /// Stands for election after `first`, and again after random pauses, until a leader is known.
-  private static void campaign(RaftServer.Division member, Duration first)
+  private void campaign(RaftServer.Division member, Duration first)
       throws ReflectiveOperationException {
     DivisionInfo info = member.getInfo();
     long term = info.getCurrentTerm();
@@ -290,8 +293,8 @@ final class FastFailover implements ServerInterceptor {
     return member.getInfo().getLeaderId() == null && isVoter(member);
   }
 
-  private static Duration randomPause() {
+  private Duration randomPause() {
     long least = RaftLimits.SILENCE.toNanos();
-    return Duration.ofNanos(ThreadLocalRandom.current().nextLong(least, 2 * least));
+    return Duration.ofNanos(random.nextLong(least, 2 * least));
   }
 }

@@ -151,7 +151,10 @@ final class FastFailoverTest {
         "the leader's silence",
         () ->
             isReached.test(
-                info.getRoleInfoProto().getFollowerInfo().getLeaderInfo().getLastRpcElapsedTimeMs()));
+                info.getRoleInfoProto()
+                    .getFollowerInfo()
+                    .getLeaderInfo()
+                    .getLastRpcElapsedTimeMs()));
   }
 
   @Test
@@ -201,7 +204,9 @@ final class FastFailoverTest {
             examine(hearing.apply(PortAnswer.REFUSES), server);
             return server.votes().syncs() > votes;
           });
-      assertThat(reconnections).as("no back-off of an earlier outage delays the votes").hasPositiveValue();
+      assertThat(reconnections)
+          .as("no back-off of an earlier outage delays the votes")
+          .hasPositiveValue();
       TestCluster.await("its defeat", () -> server.division().getInfo().isFollower());
 
       awaitStored(cluster, cluster.put("k", "2").index());

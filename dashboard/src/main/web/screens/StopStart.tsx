@@ -60,7 +60,6 @@ function Steps({ verb, noun, name, services, isPart }: Subject & { verb: Verb })
     noun === "stack"
       ? call("post", `/skein/v1/stacks/{name}/${verb}`, { name }, {})
       : call("post", `/skein/v1/services/{id}/${verb}`, { id: name }, { Rerun });
-  const rest = noun === "stack" ? ` Services that still wait for their turn need another ${capital(verb)}.` : "";
   const run = async (): Promise<{ Warnings: string[] }> => {
     const deadline = performance.now() + PATIENCE_MINUTES * 60_000;
     const warnings: string[] = [];
@@ -74,7 +73,7 @@ function Steps({ verb, noun, name, services, isPart }: Subject & { verb: Verb })
       const open = Services.filter((each) => each.State !== "done").map(lineOf);
       if (open.length === 0) return { Warnings: warnings };
       if (!isOpen.current || performance.now() > deadline) {
-        const unfinished = `The ${verb} of ${name} is not finished: ${open.join("; ")}.${rest}`;
+        const unfinished = `The ${verb} of ${name} is not finished: ${open.join("; ")}.`;
         if (!isOpen.current) toast(unfinished, "degraded");
         throw new Error(unfinished);
       }
@@ -105,7 +104,7 @@ function Steps({ verb, noun, name, services, isPart }: Subject & { verb: Verb })
         {verb === "stop"
           ? "Settings, replicas and volumes stay. The containers end, so only files in volumes and binds last."
           : "The tasks start anew, with the settings and replicas that are stored."}
-        {noun === "stack" && " The services take turns by their dependencies, as long as this dialog is open."}
+        {noun === "stack" && " The services take turns by their dependencies."}
       </p>
     </Form>
   );

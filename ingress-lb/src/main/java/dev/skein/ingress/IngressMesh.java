@@ -3,7 +3,9 @@ package dev.skein.ingress;
 import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.proto.v1.ProxyStats;
 import dev.skein.proto.v1.RoutingUpdate;
+import java.net.InetAddress;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
@@ -32,6 +34,10 @@ public interface IngressMesh extends AutoCloseable {
   /// @return completes when the proxy serves the update and the latest table, or when no proxy is
   ///   needed
   CompletableFuture<Void> route(RoutingUpdate update);
+
+  /// Sets the nodes that this node reaches badly or not at all. Their replicas get clients only
+  /// when no other is left, and repeatable HTTP requests stop waiting for them.
+  void avoid(Set<InetAddress> nodes);
 
   /// Whether routes are served at this port, or would be; tasks must not be assigned it.
   boolean isRoutePort(int port);

@@ -32,6 +32,7 @@ import dev.skein.manager.member.DemotionReconciler;
 import dev.skein.manager.member.MembershipReconciler;
 import dev.skein.manager.member.MembershipService;
 import dev.skein.manager.member.RaftMetrics;
+import dev.skein.manager.member.WitnessHandOver;
 import dev.skein.manager.plan.loop.ControlLoop;
 import dev.skein.manager.plan.loop.LoopMetrics;
 import dev.skein.manager.plan.loop.Planners;
@@ -46,6 +47,7 @@ import dev.skein.manager.route.acme.AcmeReconciler;
 import dev.skein.manager.route.certificate.CertificateReconciler;
 import dev.skein.manager.route.query.RouteAnswerCounter;
 import dev.skein.manager.rpc.CallThreads;
+import dev.skein.manager.rpc.ChangeId;
 import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.LeaderLocator;
 import dev.skein.manager.rpc.ManagerChannels;
@@ -176,6 +178,7 @@ public final class ManagerNode implements AutoCloseable {
         new LeaderChannel(
             new LeaderLocator(this::leaderNow), this::refusal, calls, config.nanoTime());
     var ids = new IdSource(config.random());
+    leader.identifyChanges(store::state, ids::next);
     var roster = new MembershipReconciler(store, raft, config.clock(), calls);
     var logs = new LogBroker(ids, config.clock());
     events = new EventLog(store, config.clock());
@@ -238,6 +241,7 @@ public final class ManagerNode implements AutoCloseable {
             upgrades,
             usage.recording(stats),
             new DemotionReconciler(store, roster),
+            new WitnessHandOver(store, config.nodeId(), raft::peers, roster),
             new TokenSweeper(store, config.clock()),
             new CertificateReconciler(store, config.clock(), config.random()),
             new AcmeReconciler(store, dispatcher::awaitRouting, System.getenv(), config.clock()),
@@ -344,6 +348,7 @@ public final class ManagerNode implements AutoCloseable {
     return builder
         .directExecutor()
         .callExecutor(threads)
+        .intercept(ChangeId.reading())
         .intercept(callers.resolving(store, config.clock()))
         .build()
         .start();

@@ -36,6 +36,9 @@ public final class HostTaskNetwork implements TaskNetwork {
   /// The last port of the assigned range.
   public static final int LAST_PORT = 29_999;
 
+  /// No task gets this port, so that nodes can probe each other there.
+  public static final int PROBED_PORT = LAST_PORT;
+
   private static final String EVERY_ADDRESS = "0.0.0.0";
 
   private final InetAddress address;

@@ -1,5 +1,6 @@
 package dev.skein.overlay;
 
+import dev.skein.common.net.NumericAddress;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Threads;
 import dev.skein.model.network.Lans;
@@ -29,9 +30,11 @@ import dev.skein.proto.v1.SandboxRecord;
 import dev.skein.proto.v1.SandboxRecord.Link;
 import java.io.IOException;
 import java.net.Inet4Address;
+import java.net.InetAddress;
 import java.nio.file.Files;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -71,6 +74,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private volatile IntSupplier tunnelPort = () -> 0;
   private volatile NetworkTable table = NetworkTable.EMPTY;
   private Set<String> lost = Set.of();
+  private Set<InetAddress> shunned = Set.of();
 
   /// The table that the kernel follows: it avoids the lost nodes.
   private volatile NetworkTable served = NetworkTable.EMPTY;
@@ -382,7 +386,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     incoming = incoming.with(part);
     if (!part.getMore()) {
       table = incoming;
-      served = incoming.avoiding(lost);
+      served = incoming.avoiding(avoided());
       unanswered.set(applied);
       work.release();
       listener.accept(incoming);
@@ -391,8 +395,27 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
 
   private synchronized void avoid(Set<String> nodeIds) {
     lost = nodeIds;
-    served = table.avoiding(lost);
+    served = table.avoiding(avoided());
     work.release();
+  }
+
+  /// Sets further nodes, by their advertised addresses, that virtual IPs and DNS avoid.
+  public synchronized void avoidPeers(Set<InetAddress> addresses) {
+    shunned = addresses;
+    avoid(lost);
+  }
+
+  private Set<String> avoided() {
+    if (shunned.isEmpty()) {
+      return lost;
+    }
+    var ids = new HashSet<>(lost);
+    for (var peer : table.peers().values()) {
+      if (NumericAddress.parse(peer.getAdvertiseAddr()).filter(shunned::contains).isPresent()) {
+        ids.add(peer.getNodeId());
+      }
+    }
+    return ids;
   }
 
   private void keep() {

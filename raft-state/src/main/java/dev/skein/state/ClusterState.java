@@ -23,7 +23,8 @@ public final class ClusterState {
           Kinds.NUMBERED.stream().map(ObjectTable::empty).toArray(ObjectTable<?>[]::new),
           TaskIndex.empty(TaskIndex.BY_SLOT),
           TaskIndex.empty(TaskIndex.BY_SERVICE),
-          PersistentMap.empty());
+          PersistentMap.empty(),
+          Receipts.NONE);
 
   private final long index;
   private final long notableIndex;
@@ -32,6 +33,7 @@ public final class ClusterState {
   private final TaskIndex<Task> serviceTasks;
   private final TaskIndex<TaskIndex.Ref> nodeTasks;
   private final PersistentMap<String> claims;
+  private final Receipts receipts;
 
   ClusterState(
       long index,
@@ -39,7 +41,9 @@ public final class ClusterState {
       ObjectTable<?>[] tables,
       TaskIndex<Task> serviceTasks,
       TaskIndex<TaskIndex.Ref> nodeTasks,
-      PersistentMap<String> claims) {
+      PersistentMap<String> claims,
+      Receipts receipts) {
+    this.receipts = receipts;
     this.index = index;
     this.notableIndex = notableIndex;
     this.tables = tables;
@@ -123,6 +127,10 @@ public final class ClusterState {
   /// state until one changes.
   public PersistentMap<String> claims() {
     return claims;
+  }
+
+  public Receipts receipts() {
+    return receipts;
   }
 
   /// In the order of slots, then ids.

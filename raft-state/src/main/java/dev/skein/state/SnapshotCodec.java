@@ -40,6 +40,8 @@ public final class SnapshotCodec {
             .setFeatureLevel(FeatureLevels.PROGRAM)
             .setClusterId(cluster == null ? "" : cluster.getId())
             .setObjectCount(Kinds.ALL.stream().mapToLong(kind -> state.objects(kind).size()).sum())
+            .addAllReceipts(state.receipts().all())
+            .setForgottenReceipt(state.receipts().forgotten())
             .build());
     writeObjects(state, coded);
     coded.flush();
@@ -69,6 +71,7 @@ public final class SnapshotCodec {
                 .formatted(header.getFormat(), FORMAT));
       }
       var editor = new StateEditor(ClusterState.empty(), header.getIndex());
+      editor.load(Receipts.of(header));
       var canonical = new Interner();
       for (var i = 0L; i < header.getObjectCount(); i++) {
         coded.resetSizeCounter();

@@ -29,6 +29,7 @@ final class StateEditor {
   private final TaskIndex.Editor<TaskIndex.Ref> nodeTasks;
   private final PersistentMap.Editor<String> claims;
   private final List<ObjectChange<?>> changes = new ArrayList<>();
+  private Receipts receipts;
 
   // The proposer's clock in the current change set.
   private Timestamp now = Timestamp.getDefaultInstance();
@@ -43,6 +44,7 @@ final class StateEditor {
     this.serviceTasks = base.serviceTasks().edit();
     this.nodeTasks = base.nodeTasks().edit();
     this.claims = base.claims().edit();
+    this.receipts = base.receipts();
   }
 
   ClusterState toState() {
@@ -51,7 +53,13 @@ final class StateEditor {
     var isRoutine = !changes.isEmpty() && changes.stream().allMatch(ObjectChange::isFurtherRound);
     var notable = isRoutine ? notableBefore : index;
     return new ClusterState(
-        index, notable, edited, serviceTasks.toIndex(), nodeTasks.toIndex(), claims.toMap());
+        index,
+        notable,
+        edited,
+        serviceTasks.toIndex(),
+        nodeTasks.toIndex(),
+        claims.toMap(),
+        receipts);
   }
 
   List<ObjectChange<?>> changes() {
@@ -115,7 +123,15 @@ final class StateEditor {
     store(new ObjectChange<>(kind, null, kind.loaded(kind.in(object), this, canonical)));
   }
 
+  /// Sets the receipts of a snapshot.
+  void load(Receipts stored) {
+    receipts = stored;
+  }
+
   ChangeOutcome apply(ChangeSet set) {
+    if (set.hasReceipt() && receipts.get(set.getReceipt().getId()) != null) {
+      return new ChangeOutcome.Conflict("the request has been carried out before");
+    }
     now = set.getProposedAt();
     var start = changes.size();
     for (var change : set.getChangesList()) {
@@ -126,6 +142,10 @@ final class StateEditor {
         }
         return new ChangeOutcome.Conflict(wrong);
       }
+    }
+    if (set.hasReceipt()) {
+      receipts =
+          receipts.with(set.getReceipt().toBuilder().setIndex(index).setCreatedAt(now).build());
     }
     return ChangeOutcome.ACCEPTED;
   }

@@ -36,7 +36,8 @@ class SharedPlumbingTest {
   /// These classes sync a channel through which they write or verify a file.
   private static final String CHANNEL_OWNERS =
       """
-      BackupDirectory BackupFile BlobStore ExtractedFileWriter DoctorHostChecks PathHandle RaftLogCheck
+      BackupDirectory BackupFile BlobStore ExtractedFileWriter DiskCheck DoctorHostChecks PathHandle
+      RaftLogCheck
       """;
 
   @ArchTest

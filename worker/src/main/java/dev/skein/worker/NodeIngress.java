@@ -8,6 +8,7 @@ import dev.skein.metrics.Metrics;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.tunnel.Tunnel;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.ProxyOutage;
@@ -28,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 
 /// Serves the leader's tables and routes through a worker's mesh, and describes what the mesh can't
 /// serve. Thread-safe, except for [#refreshOutages].
@@ -42,6 +44,7 @@ final class NodeIngress {
   private final Runnable applied;
   private Set<PortKey> unserved = Set.of();
   private volatile Optional<ProxyOutage> proxyOutage = Optional.empty();
+  private volatile Set<String> endpointAddresses = Set.of();
   private volatile boolean closed;
 
   /// @param applied runs after each table
@@ -75,7 +78,18 @@ final class NodeIngress {
 
   /// Takes each of the leader's tables.
   Consumer<List<MeshService>> tables() {
-    return driver.andThen(routing::tableChanged).andThen(prober::tableChanged);
+    return driver
+        .andThen(routing::tableChanged)
+        .andThen(prober::tableChanged)
+        .andThen(this::noteAddresses);
+  }
+
+  private void noteAddresses(List<MeshService> table) {
+    endpointAddresses =
+        table.stream()
+            .flatMap(service -> service.getEndpointsList().stream())
+            .map(MeshEndpoint::getAddr)
+            .collect(Collectors.toUnmodifiableSet());
   }
 
   void received(DispatcherMessage message) {
@@ -130,6 +144,16 @@ final class NodeIngress {
                 .setName(name)
                 .setAvailable(false)
                 .setReason(reason));
+  }
+
+  /// The addresses of the nodes that have endpoints.
+  Set<String> endpointAddresses() {
+    return endpointAddresses;
+  }
+
+  /// See [IngressMesh#avoid].
+  void avoid(Set<InetAddress> nodes) {
+    mesh.avoid(nodes);
   }
 
   boolean isMeshPort(int port) {

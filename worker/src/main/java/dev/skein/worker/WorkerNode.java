@@ -96,6 +96,7 @@ public final class WorkerNode implements AutoCloseable {
   private final ExecutorService blocking = Executors.newVirtualThreadPerTaskExecutor();
   private final PeriodicWork watcher;
   private final NodeMeter meter;
+  private final NodeChecker checker;
   private final PeriodicWork imageCollector;
   private volatile boolean leaving;
 
@@ -197,6 +198,9 @@ public final class WorkerNode implements AutoCloseable {
     meter =
         new NodeMeter(
             config, transfer.wallClock(), runtimes, mesh, forwarder, agent, this::noteUnserved);
+    checker =
+        new NodeChecker(
+            config, runtimes.containers(), ingress, networks, agent, blocking, this::describeAnew);
     watcher = new PeriodicWork("node-description", DESCRIBE_PERIOD::toNanos, this::describeAnew);
     images = new ImageService(runtimes.containers(), new ImageQueries(leader), config.clock());
     imageCollector =
@@ -283,6 +287,7 @@ public final class WorkerNode implements AutoCloseable {
       made.hooks().onGuest(guests::watch);
       made.hooks().confirmRoutingAfter(ingress::served);
       made.hooks().keepLogsIn(logs, this::configureLogs);
+      made.hooks().checkDiskWith(checker::diskFails);
       made.start();
     } catch (IOException e) {
       agent.future().completeExceptionally(e);
@@ -328,7 +333,7 @@ public final class WorkerNode implements AutoCloseable {
   }
 
   private boolean isMeshPort(int port) {
-    return ingress.isMeshPort(port);
+    return ingress.isMeshPort(port) || port == HostTaskNetwork.PROBED_PORT;
   }
 
   /// Under a lock, so that an older description can't overtake a newer one.
@@ -347,6 +352,7 @@ public final class WorkerNode implements AutoCloseable {
     takeover.start();
     watcher.start();
     meter.start();
+    checker.start();
     imageCollector.start();
   }
 
@@ -384,6 +390,7 @@ public final class WorkerNode implements AutoCloseable {
     volumes.describe(description);
     description.setBoot(reboot.describe());
     ingress.describe(description);
+    checker.describe(description);
     return description.build();
   }
 
@@ -485,6 +492,7 @@ public final class WorkerNode implements AutoCloseable {
     ingress.stopApplying();
     watcher.stop();
     meter.stop();
+    checker.stop();
     imageCollector.stop();
     floating.close(!leaving);
     local.close();

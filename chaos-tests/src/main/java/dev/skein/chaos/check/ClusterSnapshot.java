@@ -37,6 +37,7 @@ public record ClusterSnapshot(long nanos, List<ServiceView> services, List<TaskV
   /// @param desired desired state, in Docker's spelling
   /// @param endpoints endpoints that no other task may have: `NODE:PORT/PROTOCOL` for a host port,
   ///     else an address
+  /// @param partners the tasks that it replaces start-first, or that may yet give way to it
   public record TaskView(
       String id,
       String service,
@@ -44,9 +45,23 @@ public record ClusterSnapshot(long nanos, List<ServiceView> services, List<TaskV
       String node,
       String state,
       String desired,
-      Set<String> endpoints) {
+      Set<String> endpoints,
+      Set<String> partners) {
     public TaskView {
       endpoints = Set.copyOf(endpoints);
+      partners = Set.copyOf(partners);
+    }
+
+    /// A task without partners.
+    public TaskView(
+        String id,
+        String service,
+        int slot,
+        String node,
+        String state,
+        String desired,
+        Set<String> endpoints) {
+      this(id, service, slot, node, state, desired, endpoints, Set.of());
     }
 
     boolean isWanted() {

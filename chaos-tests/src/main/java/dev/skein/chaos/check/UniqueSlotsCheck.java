@@ -3,6 +3,7 @@ package dev.skein.chaos.check;
 import dev.skein.chaos.check.ClusterSnapshot.ServiceView;
 import dev.skein.chaos.check.ClusterSnapshot.TaskView;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -15,7 +16,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Checks that each slot had at most one wanted task in every snapshot, and that two tasks of a
-/// slot never ran together for too long. Ignores services that update start-first.
+/// slot never ran together for too long. Ignores services that update start-first. Two wanted tasks
+/// count as one if the managers name them as [partners][TaskView#partners], as they do in a move,
+/// and after a lost task has returned.
 ///
 /// Keeps one overlap for each slot, and no past snapshots. Used by one thread.
 public final class UniqueSlotsCheck {
@@ -77,12 +80,25 @@ public final class UniqueSlotsCheck {
             .filter(task -> task.slot() > 0 || !task.node().isEmpty())
             .collect(Collectors.groupingBy(TaskView::place));
     for (var place : places.entrySet()) {
-      wanted(snapshot.nanos(), place.getKey(), place.getValue());
-      var both = place.getValue().stream().filter(task -> running.contains(task.id())).toList();
+      var rivals = withoutPartner(place.getValue());
+      wanted(snapshot.nanos(), place.getKey(), rivals);
+      var both = rivals.stream().filter(task -> running.contains(task.id())).toList();
       overlap(snapshot.nanos(), place.getKey(), both, away);
     }
     overlapSince.keySet().retainAll(places.keySet());
     countedSince.keySet().retainAll(overlapSince.keySet());
+  }
+
+  /// Leaves out one wanted task that another wanted task names as its partner.
+  private static List<TaskView> withoutPartner(List<TaskView> tasks) {
+    var wanted =
+        tasks.stream().filter(TaskView::isWanted).filter(task -> !task.hasEnded()).toList();
+    var rivals = new ArrayList<>(tasks);
+    wanted.stream()
+        .filter(task -> wanted.stream().anyMatch(other -> other.partners().contains(task.id())))
+        .findFirst()
+        .ifPresent(rivals::remove);
+    return rivals;
   }
 
   private void wanted(long nanos, String place, List<TaskView> tasks) {

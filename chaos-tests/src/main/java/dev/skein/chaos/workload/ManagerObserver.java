@@ -19,6 +19,7 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// Reads the checkers' data from one manager. Each call opens its own connection. Thread-safe.
 ///
@@ -117,6 +118,10 @@ public record ManagerObserver(ManagerEndpoint manager, int answerSeconds, LongSu
         node,
         Json.text(json, "Status.State"),
         Json.text(json, "DesiredState"),
-        endpoints);
+        endpoints,
+        Stream.of("MovedFrom", "StandbyFor")
+            .map(field -> Json.text(json, field))
+            .filter(id -> !id.isEmpty())
+            .collect(Collectors.toSet()));
   }
 }

@@ -116,6 +116,19 @@ class ObservedChecksTest {
   }
 
   @Test
+  void aReturnedTaskMayShareItsSlotOnlyWithTheSuccessorThatItNames() {
+    var slots = new UniqueSlotsCheck(Duration.ofSeconds(1));
+    var returned = new TaskView("a", "web", 1, "n2", "running", "running", Set.of(), Set.of("b"));
+    var successor = task("b", 1, "running", "running");
+    slots.observe(snapshot(0, false, returned, successor), Set.of("a", "b"));
+    assertHeld(slots.verdict());
+
+    var third = task("c", 1, "running", "running");
+    slots.observe(snapshot(1, false, returned, successor, third), Set.of());
+    assertViolated(slots.verdict());
+  }
+
+  @Test
   void slotsWithTwoTasksAreCountedOnce() {
     var slots = new UniqueSlotsCheck(Duration.ofSeconds(1));
     for (var i = 0; i < 3; i++) {

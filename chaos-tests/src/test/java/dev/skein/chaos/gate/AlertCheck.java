@@ -100,7 +100,11 @@ final class AlertCheck implements AutoCloseable {
   }
 
   private static List<Problem> withoutWorkload(List<Problem> problems) {
-    return problems.stream().filter(it -> !it.getName().startsWith(Gate.WORKLOAD_PREFIX)).toList();
+    return problems.stream()
+        .filter(it -> !it.getName().startsWith(Gate.WORKLOAD_PREFIX))
+        // An earlier fault may have cost the spread, and the gate has no autopilot.
+        .filter(it -> it.getType() != ProblemType.PROBLEM_TYPE_SPREAD_LOST)
+        .toList();
   }
 
   /// Returns when the fault, which is in force, has lasted long enough for its expectation.

@@ -51,6 +51,13 @@ public record ProcessTree(String mark, @Nullable ProcessId main) {
     return !stopped.isEmpty();
   }
 
+  /// Sends a signal to all current processes of the tree.
+  public void signal(Signal signal) throws IOException {
+    for (var member : members()) {
+      Signals.send(member.id(), signal);
+    }
+  }
+
   /// Ends the tree's processes from the leaves up, so that their parents reap them. Call it before
   /// [#kill] in a container: orphans go to its first process, which seldom reaps them. Gives up
   /// after about two seconds.

@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -23,12 +24,25 @@ import org.jspecify.annotations.Nullable;
 /// or to one that accepts and fails fast; here neither gets more than two turns in N.
 ///
 /// A replica that could not be reached is skipped for 100 ms, doubled with each further failure up
-/// to a maximum. It is used earlier when no other is left.
+/// to a maximum. It is used earlier when no other is left. A replica that is [far slower than the
+/// others][ResponseTimes] is skipped likewise, but keeps the clients that stick to it.
 ///
 /// Thread-safe by its own monitor, held for short computations only. Event loops share a pool: the
 /// lock is almost never contended, and a rotation for each loop would not be exact.
 public final class EndpointPool {
   private static final Duration AVOID_FIRST = Duration.ofMillis(100);
+
+  /// A preferred replica with fewer open requests is not busy.
+  private static final int BUSY_MIN = 4;
+
+  /// One with this many more than another replica is busy, even before it has answered any.
+  private static final int BUSY_MAX = 128;
+
+  private static final long BUSY_MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
+  /// Under load, one request in this many takes the usual turn, which keeps the others' times
+  /// known.
+  private static final int SAMPLE_PERIOD = 61;
 
   private final Backoff avoidance;
   private final Map<String, Replica> byTask = new HashMap<>();
@@ -39,6 +53,11 @@ public final class EndpointPool {
   private List<Replica> ready = List.of();
   private Set<InetAddress> lost = Set.of();
   private int cursor;
+
+  /// The ready replicas on this node; null until a session asks for them.
+  private @Nullable List<Replica> nearby;
+
+  private int nearbyTurn;
 
   /// Makes an empty pool.
   ///
@@ -56,7 +75,10 @@ public final class EndpointPool {
     var client = session.affinity();
     var chosen = preferredBy(session, nowNanos, tried);
     if (chosen == null) {
-      chosen = client == null ? choose(nowNanos, tried) : chooseFor(client, nowNanos, tried);
+      chosen =
+          client == null
+              ? orNearby(choose(nowNanos, tried), session.nearby(), nowNanos, tried)
+              : chooseFor(client, nowNanos, tried);
     }
     if (chosen != null) {
       chosen.sessions.add(session);
@@ -84,6 +106,57 @@ public final class EndpointPool {
   /// Resets the replica's failures after an answer.
   public synchronized void succeeded(Replica replica) {
     replica.failures = 0;
+  }
+
+  /// Counts the time that the replica took to begin an answer.
+  public synchronized void answered(Replica replica, long tookNanos, long nowNanos) {
+    if (!replica.times.add(tookNanos, nowNanos)) {
+      return;
+    }
+    var others =
+        ready.stream()
+            .filter(each -> each != replica && !isSkipped(each, nowNanos))
+            .mapToLong(each -> each.times.meanNanos())
+            .filter(mean -> mean > 0)
+            .summaryStatistics();
+    // At least half of the replicas stay, or they would be the next to be overloaded.
+    var mayPause = 2 * others.getCount() >= ready.size();
+    replica.times.judge(mayPause ? (long) others.getAverage() : 0, nowNanos);
+  }
+
+  private static boolean isSkipped(Replica replica, long nowNanos) {
+    return replica.avoided(nowNanos) || replica.times.isAside(nowNanos);
+  }
+
+  /// Returns the least loaded replica on the node instead of `usual`, unless that one is busy: it
+  /// has several requests, and has become much slower than `usual`.
+  private @Nullable Replica orNearby(
+      @Nullable Replica usual,
+      @Nullable InetAddress node,
+      long nowNanos,
+      Collection<Replica> tried) {
+    if (usual == null || node == null) {
+      return usual;
+    }
+    if (nearby == null) {
+      nearby = ready.stream().filter(each -> each.address.getAddress().equals(node)).toList();
+    }
+    Replica best = null;
+    for (int i = 0; i < nearby.size(); i++) {
+      var each = nearby.get(Math.floorMod(nearbyTurn + i, nearby.size()));
+      if (!isSkipped(each, nowNanos)
+          && !tried.contains(each)
+          && (best == null || each.sessions.size() < best.sessions.size())) {
+        best = each;
+      }
+    }
+    nearbyTurn++;
+    if (best == null || best.sessions.size() < BUSY_MIN) {
+      return best == null ? usual : best;
+    }
+    var isSlower = best.times.meanNanos() > 2 * usual.times.meanNanos() + BUSY_MARGIN_NANOS;
+    var isOverfull = best.sessions.size() >= usual.sessions.size() + BUSY_MAX;
+    return isSlower || isOverfull || nearbyTurn % SAMPLE_PERIOD == 0 ? usual : best;
   }
 
   /// Replaces the endpoints and evicts the sessions of removed replicas. An endpoint with a new
@@ -124,6 +197,7 @@ public final class EndpointPool {
       byTask.clear();
       byTask.putAll(kept);
       ready = List.copyOf(nowReady);
+      nearby = null;
     }
     moved.forEach(replica -> sessionsOf(replica).forEach(session -> session.moved(replica)));
     for (var replica : gone) {
@@ -188,8 +262,8 @@ public final class EndpointPool {
       if (tried.contains(candidate)) {
         continue;
       }
-      if (candidate.avoided(nowNanos)) {
-        if (soonest == null || candidate.avoidUntilNanos - soonest.avoidUntilNanos < 0) {
+      if (isSkipped(candidate, nowNanos)) {
+        if (soonest == null || isBetterLastResort(candidate, soonest, nowNanos)) {
           soonest = candidate;
         }
         continue;
@@ -203,6 +277,13 @@ public final class EndpointPool {
       }
     }
     return first != null ? first : soonest;
+  }
+
+  /// A slow replica is better than one that may not answer at all.
+  private static boolean isBetterLastResort(Replica one, Replica other, long nowNanos) {
+    return one.avoided(nowNanos) == other.avoided(nowNanos)
+        ? one.avoidUntilNanos - other.avoidUntilNanos < 0
+        : other.avoided(nowNanos);
   }
 
   private @Nullable Replica chooseFor(

@@ -14,6 +14,7 @@ public final class Replica {
   final TaskConnections load;
   final Set<ReplicaSession> sessions = new HashSet<>();
 
+  final ResponseTimes times = new ResponseTimes();
   Endpoint endpoint;
   boolean lost;
   int failures;

@@ -36,6 +36,11 @@ public interface ReplicaSession {
     return null;
   }
 
+  /// The node whose replicas the session prefers until they are busy; null for none.
+  default @Nullable InetAddress nearby() {
+    return null;
+  }
+
   /// The address that chooses the replica; null lets the replicas take turns.
   default @Nullable InetAddress affinity() {
     return null;

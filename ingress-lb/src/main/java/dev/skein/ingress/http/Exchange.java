@@ -264,6 +264,10 @@ final class Exchange {
       }
       ExchangeAccounting.countAnswer(loop, used.target, status, failure);
       used.target.latency.addNanos(loop.now() - arrivedNanos);
+      // A replica that fails fast must not make the others look slow.
+      if (status < 500) {
+        used.answered(loop.now() - movedNanos);
+      }
       if (switches && visit != null) {
         visit.setHeaders(response, false);
       }

@@ -172,6 +172,11 @@ final class ReplicaDialer implements ReplicaSession {
     settings.pool().succeeded(Objects.requireNonNull(replica));
   }
 
+  /// The replica has begun its answer, this long after the last byte of the request.
+  void answered(long tookNanos) {
+    settings.pool().answered(Objects.requireNonNull(replica), tookNanos, loop.now());
+  }
+
   /// Gives up the replica and tries another.
   ///
   /// @param unreachable whether other requests should avoid it too
@@ -214,6 +219,11 @@ final class ReplicaDialer implements ReplicaSession {
   @Override
   public @Nullable Predicate<String> preferred() {
     return preferredTask == null ? null : preferredTask::equals;
+  }
+
+  @Override
+  public @Nullable InetAddress nearby() {
+    return settings.route().getPreferLocal() ? loop.table.config.address() : null;
   }
 
   @Override

@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -70,8 +71,10 @@ public final class KernelMesh implements IngressMesh {
   private final ConntrackSweeper sweeper;
   private final Runnable wakeProbes;
   private final Runnable wakeSweeps;
+  private final AtomicBoolean hasNewAvoidance = new AtomicBoolean();
 
   private volatile Consumer<String> drained = task -> {};
+  private volatile Set<InetAddress> shunned = Set.of();
   private volatile boolean wanted;
   private volatile @Nullable MeshTunnel tunnel;
 
@@ -205,7 +208,7 @@ public final class KernelMesh implements IngressMesh {
       for (var port : table.ports()) {
         var plan = planned.get(port.key());
         if (plan == null || !plan.port().equals(port)) {
-          plan = new Planned(port, PortChain.of(port, config.address(), probes::reach));
+          plan = new Planned(port, PortChain.of(port, config.address(), this::reach));
         }
         plans.put(port.key(), plan);
         if (isSctp(port.key()) || !status.failed().containsKey(port.key())) {
@@ -258,13 +261,13 @@ public final class KernelMesh implements IngressMesh {
     var written = nft.tunnel();
     if (written == null) {
       probes.clear();
-      proxy.avoid(Set.of());
+      tellProxy();
       return;
     }
     probes.send(written, nanoTime);
     var nodes = probes.collect(nanoTime.getAsLong());
-    proxy.avoid(probes.lost());
-    if (!nodes.isEmpty()) {
+    tellProxy();
+    if (hasNewAvoidance.getAndSet(false) || !nodes.isEmpty()) {
       synchronized (this) {
         planned = Map.of();
         follow(proxy.status());
@@ -275,6 +278,26 @@ public final class KernelMesh implements IngressMesh {
         conntrack.deleteUnanswered(node);
       }
     }
+  }
+
+  @Override
+  public void avoid(Set<InetAddress> nodes) {
+    shunned = nodes;
+    tellProxy();
+    hasNewAvoidance.set(true);
+    wakeProbes.run();
+  }
+
+  private void tellProxy() {
+    synchronized (probes) {
+      var nodes = new HashSet<>(probes.lost());
+      nodes.addAll(shunned);
+      proxy.avoid(nodes);
+    }
+  }
+
+  private Reachability reach(InetAddress node) {
+    return shunned.contains(node) ? Reachability.LOST : probes.reach(node);
   }
 
   private void proxyDrained(String taskId) {

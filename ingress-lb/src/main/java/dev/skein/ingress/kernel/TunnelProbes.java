@@ -33,6 +33,9 @@ final class TunnelProbes {
   /// minute's.
   private static final int MISSES_MAX = 30;
 
+  /// Keeps the cluster's probes from growing with the square of its size.
+  private static final int PEERS_PER_PERIOD = 8;
+
   private static final int ADDRESSES_MAX = 16;
 
   private record Probe(SocketChannel channel, long deadlineNanos) {}
@@ -40,6 +43,7 @@ final class TunnelProbes {
   private final Map<InetAddress, Probe> open = new HashMap<>();
   private final Map<InetAddress, Integer> misses = new ConcurrentHashMap<>();
   private long sentNanos;
+  private long period;
 
   Reachability reach(InetAddress node) {
     int missed = misses.getOrDefault(node, MISSES_MAX);
@@ -60,7 +64,7 @@ final class TunnelProbes {
     return open.isEmpty() && misses.isEmpty();
   }
 
-  /// Probes every peer that has no probe under way, at most once a period.
+  /// Probes the new and the lost peers, and a few others in turn, at most once a period.
   synchronized void send(MeshTunnel tunnel, LongSupplier nanoTime) throws IOException {
     long nowNanos = nanoTime.getAsLong();
     if (Math.abs(nowNanos - sentNanos) < PERIOD.toNanos()) {
@@ -69,8 +73,13 @@ final class TunnelProbes {
     sentNanos = nowNanos;
     var nodes = tunnel.others().stream().map(TunnelPeer::address).collect(Collectors.toSet());
     misses.keySet().retainAll(nodes);
-    for (var node : nodes) {
-      if (!open.containsKey(node)) {
+    var turns = Math.ceilDiv(nodes.size(), PEERS_PER_PERIOD);
+    var place = period++;
+    for (var peer : tunnel.others()) {
+      var node = peer.address();
+      var isDue =
+          place++ % turns == 0 || !misses.containsKey(node) || reach(node) == Reachability.LOST;
+      if (isDue && !open.containsKey(node)) {
         var channel = connect(tunnel, tunnel.self().address(), node);
         // The clock is read again: on a busy node the time may be over before the probe has left.
         open.put(node, new Probe(channel, nanoTime.getAsLong() + TIMEOUT.toNanos()));

@@ -178,8 +178,7 @@ public final class ProxyMesh implements IngressMesh {
     return proxies.outage();
   }
 
-  /// Sets the nodes that are probably dead. Their replicas get clients only when no other is left,
-  /// and repeatable HTTP requests stop waiting for them.
+  @Override
   public synchronized void avoid(Set<InetAddress> nodes) {
     if (!nodes.equals(lost)) {
       lost = Set.copyOf(nodes);

@@ -40,6 +40,9 @@ record ClusterAdmission(SecureRandom random) {
   /// With shorter periods, managers of a full cluster would mostly handle heartbeats.
   private static final Duration HEARTBEAT_MIN = Duration.ofMillis(100);
 
+  /// A shorter time would replace a manager for a hiccup.
+  private static final Duration REPLACE_AFTER_MIN = Duration.ofSeconds(10);
+
   AdmissionResult update(ClusterState state, UpdateClusterRequest request, Instant now)
       throws Rejection {
     var cluster = ObjectLookup.cluster(state);
@@ -150,6 +153,11 @@ record ClusterAdmission(SecureRandom random) {
         dispatcher.getHeartbeatPeriod(),
         HEARTBEAT_MIN);
     DurationRules.check("restart timeout", dispatcher.getRestartTimeout());
+    DurationRules.checkAtLeast(
+        "autopilot-replace-after",
+        spec.getOrchestration().hasAutopilotReplaceAfter(),
+        spec.getOrchestration().getAutopilotReplaceAfter(),
+        REPLACE_AFTER_MIN);
     if (spec.getOrchestration().getPlacementStrategy() == PlacementStrategy.UNRECOGNIZED) {
       throw invalid(
           "unknown placement strategy %d: use spread or binpack",

@@ -3,10 +3,13 @@ package dev.skein.manager.admission;
 import dev.skein.common.text.UserText;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.rpc.ChangeId;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.access.Principals;
+import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.Receipt;
 import dev.skein.proto.v1.Version;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
@@ -15,10 +18,12 @@ import dev.skein.state.StoreException;
 import io.grpc.Deadline;
 import io.grpc.StatusException;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,9 +42,13 @@ public record MutationExecutor(
   /// Maximum attempts for new objects. Networks created at once all want the next free subnet.
   private static final int CREATE_ATTEMPTS_MAX = 200;
 
+  /// The most characters of warnings in a receipt.
+  private static final int RECEIPT_WARNINGS_MAX = 2_000;
+
   /// A committed mutation.
   ///
   /// @param index Raft index of the log entry
+  /// @param admitted without its changes, if an earlier attempt of the request has made them
   public record Done(long index, AdmissionResult admitted) {
     public Version version() {
       return Version.newBuilder().setIndex(index).build();
@@ -84,6 +93,7 @@ public record MutationExecutor(
   private final class Attempts {
     private final Mutation mutation;
     private final Principal principal = Principals.CURRENT.get();
+    private final @Nullable ChangeId change = ChangeId.CURRENT.get();
     private final Deadline deadline = UnaryResponse.deadline();
     private final CompletableFuture<Done> done = new CompletableFuture<>();
     private int count;
@@ -121,13 +131,41 @@ public record MutationExecutor(
           throw new StoreException.UnavailableException(
               "the leader is too busy: try again", null, false);
         }
-        var admitted = admission.admit(store.state(), principal, mutation);
-        then(
-            store.propose(ChangeSets.of(clock.instant(), admitted.changes())),
-            index -> done.complete(new Done(index, admitted)));
-      } catch (Rejection | RuntimeException | Error failure) {
+        var state = store.state();
+        var receipt = change == null || !mutation.concludes() ? null : change.receiptIn(state);
+        if (receipt != null) {
+          var earlier =
+              new AdmissionResult(receipt.getObjectId(), List.of(), receipt.getWarningsList());
+          done.complete(new Done(receipt.getIndex(), earlier));
+          return;
+        }
+        var admitted = admission.admit(state, principal, mutation);
+        then(store.propose(changeSet(admitted)), index -> done.complete(new Done(index, admitted)));
+      } catch (StatusException | RuntimeException | Error failure) {
         failed(failure);
       }
+    }
+
+    private ChangeSet changeSet(AdmissionResult admitted) {
+      var set = ChangeSets.of(clock.instant(), admitted.changes());
+      if (change == null || !mutation.concludes()) {
+        return set;
+      }
+      var receipt =
+          Receipt.newBuilder()
+              .setId(change.id())
+              .setObjectId(admitted.id())
+              .setAnswer(mutation.answer());
+      var room = RECEIPT_WARNINGS_MAX;
+      for (var warning : admitted.warnings()) {
+        room -= warning.length();
+        if (room < 0) {
+          receipt.addWarnings("further warnings were lost with the leader");
+          break;
+        }
+        receipt.addWarnings(warning);
+      }
+      return set.toBuilder().setReceipt(receipt).build();
     }
 
     private void failed(Throwable failure) {

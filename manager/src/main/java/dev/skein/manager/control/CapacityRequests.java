@@ -43,7 +43,9 @@ record CapacityRequests(
     var now = clock.instant();
     if (!request.getDryRun()) {
       var done = mutations.commit(new RearrangeAdmission.Rearrange(request, id, now));
-      return RearrangeAdmission.answer(store.state(), id).toBuilder()
+      var isRepeated = done.admitted().changes().isEmpty();
+      return RearrangeAdmission.answer(store.state(), isRepeated ? done.admitted().id() : id)
+          .toBuilder()
           .setIndex(done.index())
           .build();
     }

@@ -1,6 +1,7 @@
 package dev.skein.manager.member;
 
 import com.google.protobuf.ByteString;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.cluster.FeatureLevelPlanner;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.rpc.auth.Caller;
@@ -73,6 +74,7 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
           if (request.getAdd()) {
             var member = RaftAddress.member(request.getRaftId(), request.getRaftAddr());
             var rpc = RaftAddress.member(request.getRaftId(), request.getAddr());
+            requireOwnAddress(state, node, member);
             requireReachable(node, RaftDialer.dialed(member));
             requireReachable(node, rpc);
             UnaryResponse.await(roster.admit(node.getId(), rpc.address(), member));
@@ -119,6 +121,21 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
           .asException();
     }
     return node;
+  }
+
+  /// A reinstalled machine is a new node at the address of the manager that it was.
+  private void requireOwnAddress(ClusterState state, Node node, RaftMember member)
+      throws StatusException, InterruptedException {
+    for (var other : state.managers()) {
+      if (!other.getId().equals(node.getId())
+          && other.getManagerStatus().getRaftAddr().equals(member.address())) {
+        var problem =
+            "the manager %s (%s) has this address, so this machine has probably lost that manager's files, as in a reinstallation. \"skein node demote %2$s\" on another manager makes room for this one"
+                .formatted(NodeNames.of(other), other.getId());
+        UnaryResponse.await(roster.note(node.getId(), problem));
+        throw UnaryResponse.statusOf(new StoreException.UnavailableException(problem, null));
+      }
+    }
   }
 
   /// A member that can't be reached would hold up every other change of the managers until the

@@ -1,5 +1,6 @@
 package dev.skein.manager.mutation;
 
+import com.google.protobuf.ByteString;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateServiceRequest;
@@ -18,6 +19,18 @@ import java.time.Instant;
 /// A requested change. It carries all ids and times, so that
 /// [dev.skein.manager.admission.Admission] can repeat its decision on a newer state.
 public sealed interface Mutation {
+  /// Whether the latest decision completes its request, and so is committed with the request's id.
+  /// A request's other commits must bear being repeated.
+  default boolean concludes() {
+    return true;
+  }
+
+  /// What a repeated request needs for its answer, beyond the [AdmissionResult]'s id and warnings.
+  /// It is stored, so it must be small and hold no secret.
+  default ByteString answer() {
+    return ByteString.EMPTY;
+  }
+
   /// A mutation that depends only on the state, and so implements its own rules.
   non-sealed interface WithRules extends Mutation {
     AdmissionResult decide(ClusterState state) throws Rejection;

@@ -15,4 +15,7 @@ public sealed interface DirtyKey {
   record OfStacks() implements DirtyKey {}
 
   record OfVolumeJobs() implements DirtyKey {}
+
+  /// The autopilot's look at the spread of all services.
+  record OfSpreads() implements DirtyKey {}
 }

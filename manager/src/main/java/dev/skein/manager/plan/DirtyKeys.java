@@ -24,6 +24,7 @@ public final class DirtyKeys {
   private boolean images;
   private boolean stacks;
   private boolean volumeJobs;
+  private boolean spreads;
   private boolean everything;
   private final SlotHistories histories = new SlotHistories();
 
@@ -91,6 +92,7 @@ public final class DirtyKeys {
       case DirtyKey.OfImages _ -> images = true;
       case DirtyKey.OfStacks _ -> stacks = true;
       case DirtyKey.OfVolumeJobs _ -> volumeJobs = true;
+      case DirtyKey.OfSpreads _ -> spreads = true;
     }
   }
 
@@ -105,6 +107,7 @@ public final class DirtyKeys {
     images |= other.images();
     stacks |= other.stacks();
     volumeJobs |= other.volumeJobs();
+    spreads |= other.spreads;
   }
 
   private void mark(Task task) {
@@ -120,6 +123,7 @@ public final class DirtyKeys {
         && !images
         && !stacks
         && !volumeJobs
+        && !spreads
         && !everything
         && services.isEmpty()
         && nodes.isEmpty()
@@ -145,6 +149,11 @@ public final class DirtyKeys {
   /// Whether a volume job has changed or is due.
   public boolean volumeJobs() {
     return volumeJobs || everything;
+  }
+
+  /// Whether the autopilot's periodic look is due.
+  public boolean spreads() {
+    return spreads;
   }
 
   /// Whether the cluster's images are to be examined.

@@ -1,6 +1,7 @@
 package dev.skein.manager.plan;
 
 import dev.skein.manager.service.state.Slot;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Network;
@@ -86,7 +87,12 @@ public record Plan(List<Change> changes, List<Wakeup> wakes) {
     }
 
     public void desire(Task task, TaskState state) {
-      changes.add(ChangeSets.desire(task.getId(), state));
+      if (TaskStates.hasReturned(task)) {
+        // Otherwise the task would stand by again, and its node would not be told.
+        update(task.toBuilder().clearStandbyFor().setDesiredState(state).build());
+      } else {
+        changes.add(ChangeSets.desire(task.getId(), state));
+      }
     }
 
     public void observe(Task task, TaskStatus status) {

@@ -5,13 +5,16 @@ import dev.skein.manager.alert.query.ChannelProblems;
 import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.backup.query.ClusterBackupProblems;
 import dev.skein.manager.backup.query.RestoredTokens;
+import dev.skein.manager.capacity.rearrange.SpreadProblems;
 import dev.skein.manager.floating.query.FloatingProblems;
 import dev.skein.manager.image.query.ImageProblems;
 import dev.skein.manager.member.query.QuorumProblems;
+import dev.skein.manager.node.query.ConditionProblems;
 import dev.skein.manager.node.query.HostProblems;
 import dev.skein.manager.node.query.LanParentProblems;
 import dev.skein.manager.node.query.LogForwardingProblems;
 import dev.skein.manager.node.query.NodeProblems;
+import dev.skein.manager.node.query.ReplacementProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.route.query.RouteProblems;
@@ -19,6 +22,7 @@ import dev.skein.manager.service.query.DuplicateMacs;
 import dev.skein.manager.service.query.MemoryKills;
 import dev.skein.manager.service.query.PortProblems;
 import dev.skein.manager.service.query.ServiceProblems;
+import dev.skein.manager.stack.StopStartProblems;
 import dev.skein.manager.stack.query.StackProblems;
 import dev.skein.manager.tunnel.query.TunnelProblems;
 import dev.skein.manager.upgrade.query.UpgradeProblems;
@@ -48,17 +52,21 @@ public final class ProblemFinder {
           LanParentProblems::of,
           LogForwardingProblems::of,
           TunnelProblems::of,
+          ConditionProblems::of,
+          ReplacementProblems::of,
           FloatingProblems::of,
           QuorumProblems::of,
           UpgradeProblems::of,
           UpgradeProblems::ofReboot,
           ServiceProblems::of,
+          SpreadProblems::of,
           GuestProblems::of,
           PortProblems::of,
           RouteProblems::of,
           DuplicateMacs::of,
           MemoryKills::of,
           StackProblems::of,
+          StopStartProblems::of,
           ClusterBackupProblems::of,
           RestoredTokens::problems,
           VolumeProblems::of,

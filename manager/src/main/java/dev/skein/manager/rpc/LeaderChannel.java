@@ -3,6 +3,8 @@ package dev.skein.manager.rpc;
 import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.Message;
+import dev.skein.proto.v1.Feature;
+import dev.skein.state.ClusterState;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -21,18 +23,19 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /// A channel to the current leader, for calls with one request message.
 ///
 /// A call waits for a leader until its deadline, at most [#PATIENCE_MS]. It is retried, at the
 /// leader of that time, only if that is safe: its method has no side effects, the manager answered
-/// that it had not begun, or the connection could not be opened. A change that may have been made
-/// is not repeated: the call ends in [Status#UNKNOWN], unless its method is idempotent. Any other
-/// error status means that the change was not made.
+/// that it had not begun, the connection could not be opened, or its change has a [ChangeId]. If a
+/// change may have been made and no leader tells, the call ends in [Status#UNKNOWN], unless its
+/// method is idempotent. Any other error status means that the change was not made.
 ///
 /// A leader that hangs or is cut off does not end its calls. When another manager leads, calls
-/// without side effects move there if they have a deadline. A call without a deadline is a stream,
+/// that can be repeated move there if they have a deadline. A call without a deadline is a stream,
 /// which may be silent for long.
 public final class LeaderChannel extends Channel {
 
@@ -48,6 +51,8 @@ public final class LeaderChannel extends Channel {
   private final Executor executor;
   private final LongSupplier nanoTime;
   private final Set<Call<?, ?>> movable = ConcurrentHashMap.newKeySet();
+  private volatile Supplier<ClusterState> state = ClusterState::empty;
+  private volatile Supplier<String> ids = () -> "";
 
   /// @param refusal why a change must not be sent to the present leader; null if it may be sent
   /// @param executor runs blocking work; each waiting call occupies a thread
@@ -70,6 +75,14 @@ public final class LeaderChannel extends Channel {
           method.getFullMethodName() + " streams its request; it cannot be repeated");
     }
     return new Call<>(method, options);
+  }
+
+  /// Gives later changes ids, once all managers know those.
+  ///
+  /// @param own this manager's copy of the state
+  public void identifyChanges(Supplier<ClusterState> own, Supplier<String> newId) {
+    state = own;
+    ids = newId;
   }
 
   /// Must be called whenever the leader changes.
@@ -124,7 +137,12 @@ public final class LeaderChannel extends Channel {
 
     private final MethodDescriptor<ReqT, RespT> method;
     private final CallOptions options;
-    private final long giveUpAt;
+    // Empty unless the call is a change with an id.
+    private final String changeId;
+    private final long firstSentAt;
+    private volatile long giveUpAt;
+    // Whether an attempt may have made the change.
+    private volatile boolean isInDoubt;
     private @Nullable Listener<RespT> listener;
     private @Nullable Metadata headers;
     private @Nullable ReqT request;
@@ -142,9 +160,19 @@ public final class LeaderChannel extends Channel {
     Call(MethodDescriptor<ReqT, RespT> method, CallOptions options) {
       this.method = method;
       this.options = options;
+      var known = state.get();
+      var hasId =
+          ChangeId.isGiven(method)
+              && known.clusterOrEmpty().getFeatureLevel() >= Feature.FEATURE_MEANINGS_VALUE;
+      changeId = hasId ? ids.get() : "";
+      firstSentAt = known.index();
+      bePatient();
+    }
+
+    private void bePatient() {
       var deadline = options.getDeadline();
       var patience = TimeUnit.MILLISECONDS.toNanos(PATIENCE_MS);
-      this.giveUpAt =
+      giveUpAt =
           nanoTime.getAsLong()
               + (deadline == null
                   ? patience
@@ -164,7 +192,7 @@ public final class LeaderChannel extends Channel {
 
     @Override
     public void halfClose() {
-      if (method.isSafe() && options.getDeadline() != null) {
+      if ((method.isSafe() || !changeId.isEmpty()) && options.getDeadline() != null) {
         movable.add(this);
       }
       try {
@@ -249,6 +277,9 @@ public final class LeaderChannel extends Channel {
       }
       var sent = new Metadata();
       sent.merge(requireNonNull(headers));
+      if (!changeId.isEmpty()) {
+        sent.put(ChangeId.HEADER, isInDoubt ? changeId + " " + firstSentAt : changeId);
+      }
       var call = leader.newCall(method, options);
       synchronized (this) {
         if (cancelled == null) {
@@ -299,7 +330,8 @@ public final class LeaderChannel extends Channel {
 
     /// Notifies the listener on the call's own executor: a blocking stub waits for work there, and
     /// would miss a call from another thread.
-    private void close(Status status, Metadata trailers) {
+    private void close(Status end, Metadata trailers) {
+      var status = isInDoubt && !settles(end) ? inDoubt(end) : end;
       synchronized (this) {
         if (closed) {
           return; // Its attempt ended while this manager was being stopped.
@@ -314,6 +346,17 @@ public final class LeaderChannel extends Channel {
       } else {
         own.execute(() -> told.onClose(status, trailers));
       }
+    }
+
+    /// Whether a leader has said what became of a change that was in doubt. A method that can't
+    /// answer from a receipt may refuse its repetition for the very reason that the change was
+    /// made.
+    private boolean settles(Status status) {
+      return switch (status.getCode()) {
+        case OK -> true;
+        case UNAVAILABLE, DEADLINE_EXCEEDED, UNKNOWN, INTERNAL, CANCELLED -> false;
+        default -> ChangeId.isReplayed(method);
+      };
     }
 
     /// The transport reports broken connections with several status codes.
@@ -372,6 +415,11 @@ public final class LeaderChannel extends Channel {
         boolean again;
         synchronized (Call.this) {
           var moved = moving && cancelled == null;
+          if (!changeId.isEmpty() && !isInDoubt && (moved || mayBeDone(status, trailers))) {
+            // The wait for the next leader begins now.
+            isInDoubt = true;
+            bePatient();
+          }
           again = !answered && (moved || (mayTryAgain(status, trailers) && remainingNanos() > 0));
           moving = false;
           attempt = null;
@@ -388,7 +436,9 @@ public final class LeaderChannel extends Channel {
           return true;
         }
         return status.getCode() == Status.Code.UNAVAILABLE
-            && (method.isSafe() || status.getCause() instanceof ConnectException);
+            && (method.isSafe()
+                || !changeId.isEmpty()
+                || status.getCause() instanceof ConnectException);
       }
 
       /// Whether the call may have made its change although its result is unknown.

@@ -247,7 +247,7 @@ final class ServiceDeployStep {
     } else if (skipsRun() && beginsRun && !isForced) {
       service.getJobStatusBuilder().setWaiting(true);
     }
-    StopStartSteps.resume(service, trial.now());
+    StopStartSteps.resume(service, trial.now()).clearOrder();
     if (revision.getRestores() > 0) {
       // A rollback does not hold at canaries.
       service.setPromotedVersion(service.getSpecVersion());

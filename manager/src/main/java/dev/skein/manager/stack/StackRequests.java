@@ -1,27 +1,34 @@
 package dev.skein.manager.stack;
 
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.rpc.ChangeId;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.access.Principals;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.EditSecretRequest;
 import dev.skein.proto.v1.EditServiceRequest;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RenewRunRequest;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.RunStatus;
+import dev.skein.proto.v1.StackChange;
 import dev.skein.proto.v1.StopStartRequest;
 import dev.skein.proto.v1.StopStartResponse;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
+import io.grpc.Status;
 import io.grpc.StatusException;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -63,32 +70,66 @@ public record StackRequests(
   public DeployStackResponse remove(String name, boolean volumes)
       throws StatusException, InterruptedException {
     var admission = admission();
-    var change = new ChangeStack(name, state -> admission.remove(state, name, volumes));
-    // A later decision has only what is left to remove.
-    var answer = carryOut(change, true);
-    return answer.toBuilder().setIndex(carryOut(change, false).getIndex()).build();
+    var change = new ChangeStack(name, state -> admission.remove(state, name, volumes), true);
+    return carryOut(change, false);
   }
 
-  /// Takes the steps that are due, and says how the services stand.
+  /// Gives the leader the order, takes the steps that are due, and says how the services stand.
   public StopStartResponse stopStart(StopStartRequest request)
       throws StatusException, InterruptedException {
     var principal = deployer();
     var warnings = new ArrayList<String>();
     // With one time for all steps, a task that this request has caused is not run again.
     var now = clock.instant();
+    Steps steps = state -> new StopStartSteps(ReadScope.of(principal, state), request, now);
+    var isOrdered = !request.getWatch() && order(request.getStack(), steps);
     while (true) {
-      var step =
-          new StopStartSteps(ReadScope.current(UnaryResponse.await(store.read())), request, now);
-      if (step.changes().isEmpty()) {
-        return step.answer().addAllWarnings(warnings).build();
+      var step = steps.on(UnaryResponse.await(store.read()));
+      var restarts = isOrdered && request.getRestart();
+      if (step.changes().isEmpty() || restarts || request.getWatch()) {
+        return step.answer().addAllWarnings(warnings).setRestarts(restarts).build();
       }
-      Mutation.ForDeployers change =
-          state ->
-              new AdmissionResult(
-                  request.getStack(),
-                  new StopStartSteps(ReadScope.of(principal, state), request, now).changes(),
-                  List.of());
+      var change = new TakeStep(request.getStack(), steps);
       warnings.addAll(mutations.commit(change).admitted().warnings());
+    }
+  }
+
+  /// Returns false if the cluster can't store the order. The client's repeated requests then take
+  /// all steps.
+  private boolean order(String stack, Steps steps) throws StatusException, InterruptedException {
+    var state = UnaryResponse.await(store.read());
+    if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE) {
+      return false;
+    }
+    Mutation.ForDeployers order =
+        latest -> new AdmissionResult(stack, steps.on(latest).orders(), List.of());
+    try {
+      if (!steps.on(state).orders().isEmpty()) {
+        mutations.commit(order);
+      }
+      return true;
+    } catch (StatusException e) {
+      if (e.getStatus().getCode() == Status.Code.RESOURCE_EXHAUSTED) {
+        return false;
+      }
+      throw e;
+    }
+  }
+
+  @FunctionalInterface
+  private interface Steps {
+    StopStartSteps on(ClusterState state) throws Rejection;
+  }
+
+  private record TakeStep(String stack, Steps steps) implements Mutation.ForDeployers {
+    @Override
+    public AdmissionResult decide(ClusterState state) throws Rejection {
+      return new AdmissionResult(stack, steps.on(state).changes(), List.of());
+    }
+
+    @Override
+    public boolean concludes() {
+      return false;
     }
   }
 
@@ -130,16 +171,43 @@ public record StackRequests(
 
   private DeployStackResponse carryOut(ChangeStack change, boolean dryRun)
       throws StatusException, InterruptedException {
-    var decision = change.on(UnaryResponse.await(store.read()));
+    var state = UnaryResponse.await(store.read());
+    var earlier = recalled(state);
+    if (earlier != null) {
+      return earlier;
+    }
+    var decision = change.on(state);
     if (dryRun || decision.changes().isEmpty()) {
       return decision.answer();
     }
     while (true) {
-      var index = mutations.commit(change).index();
-      decision = change.last();
-      if (decision.nextSet().size() == decision.changes().size()) {
-        return decision.answer().toBuilder().setIndex(index).build();
+      var done = mutations.commit(change);
+      earlier = done.admitted().changes().isEmpty() ? recalled(store.state()) : null;
+      if (earlier != null) {
+        return earlier;
       }
+      if (change.concludes()) {
+        return change.response().toBuilder().setIndex(done.index()).build();
+      }
+    }
+  }
+
+  /// The answer of an earlier attempt of the present request, or null.
+  private static @Nullable DeployStackResponse recalled(ClusterState state) throws StatusException {
+    var id = ChangeId.CURRENT.get();
+    var receipt = id == null ? null : id.receiptIn(state);
+    try {
+      return receipt == null
+          ? null
+          : DeployStackResponse.newBuilder()
+              .mergeFrom(receipt.getAnswer())
+              .setIndex(receipt.getIndex())
+              .build();
+    } catch (InvalidProtocolBufferException e) {
+      throw Status.UNKNOWN
+          .withDescription("the stored answer is damaged")
+          .withCause(e)
+          .asException();
     }
   }
 
@@ -150,14 +218,23 @@ public record StackRequests(
 
   /// Commits the next change set of a decision.
   private static final class ChangeStack implements Mutation.ForDeployers {
+    private static final int ANSWER_BYTES_MAX = 2_048;
+
     private final String name;
+    private final boolean isRemoval;
     private final Rules rules;
 
-    // Guarded by this: the last decision, and the index of its state.
+    // Guarded by this: the last and the first decision, and the index of the last one's state.
     private StackAdmission.@Nullable Decision decision;
+    private StackAdmission.@Nullable Decision first;
     private long index;
 
     ChangeStack(String name, Rules rules) {
+      this(name, rules, false);
+    }
+
+    ChangeStack(String name, Rules rules, boolean isRemoval) {
+      this.isRemoval = isRemoval;
       this.name = name;
       this.rules = rules;
     }
@@ -165,13 +242,33 @@ public record StackRequests(
     synchronized StackAdmission.Decision on(ClusterState state) throws Rejection {
       if (decision == null || index != state.index()) {
         decision = rules.decide(state);
+        first = first == null ? decision : first;
         index = state.index();
       }
       return decision;
     }
 
-    synchronized StackAdmission.Decision last() {
-      return Objects.requireNonNull(decision);
+    /// Of a removal, a later decision has only what is left to remove.
+    synchronized DeployStackResponse response() {
+      return Objects.requireNonNull(isRemoval ? first : decision).answer();
+    }
+
+    @Override
+    public synchronized boolean concludes() {
+      var last = Objects.requireNonNull(decision);
+      return last.nextSet().size() == last.changes().size();
+    }
+
+    /// The changed fields may have the values of variables, so only the changed objects are named.
+    @Override
+    public ByteString answer() {
+      var brief = response().toBuilder();
+      brief.getChangesBuilderList().forEach(StackChange.Builder::clearFields);
+      if (brief.build().getSerializedSize() > ANSWER_BYTES_MAX) {
+        brief.clearChanges().clearWarnings();
+        brief.addWarnings("the list of changes and the warnings were lost with the leader");
+      }
+      return brief.build().toByteString();
     }
 
     @Override

@@ -18,6 +18,7 @@ import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.StackServiceState;
 import dev.skein.proto.v1.StackServiceStatus;
+import dev.skein.proto.v1.StopStartOrder;
 import dev.skein.proto.v1.StopStartRequest;
 import dev.skein.proto.v1.StopStartResponse;
 import dev.skein.proto.v1.Task;
@@ -35,19 +36,45 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /// The next step of a stop or a start. A service stops after those that depend on it, and starts
-/// once its dependencies hold. All progress is in the services, so any leader continues a repeated
-/// request. Pure.
+/// once its dependencies hold. All progress is in the services, so any leader continues an order or
+/// a repeated request. Pure.
 final class StopStartSteps {
   private final ClusterState state;
   private final StopStartRequest request;
   private final Instant now;
+
+  /// A rerun spares the tasks that were created since then.
+  private final Instant requestedAt;
+
   private final Map<String, Service> chosen = new TreeMap<>();
   private final Map<String, List<Dependency>> dependencies = new HashMap<>();
   private final List<Change> changes = new ArrayList<>();
   private final StopStartResponse.Builder answer = StopStartResponse.newBuilder();
 
   StopStartSteps(ReadScope scope, StopStartRequest request, Instant now) throws Rejection {
+    this(scope, request, now, now);
+  }
+
+  /// The next step of the services that have an order.
+  StopStartSteps(ClusterState state, StopStartOrder order, List<Service> services, Instant now)
+      throws Rejection {
+    this(
+        ReadScope.all(state),
+        StopStartRequest.newBuilder()
+            .setStack(order.getStack())
+            .addAllServices(services.stream().map(Service::getId).toList())
+            .setStart(!order.getStop())
+            .setRerun(order.getRerun())
+            .build(),
+        Times.instant(order.getSince()),
+        now);
+  }
+
+  private StopStartSteps(
+      ReadScope scope, StopStartRequest request, Instant requestedAt, Instant now)
+      throws Rejection {
     this.state = scope.state();
+    this.requestedAt = requestedAt;
     this.request = request;
     this.now = now;
     var name = request.getStack();
@@ -71,8 +98,35 @@ final class StopStartSteps {
       }
     }
     for (var service : chosen.values()) {
-      answer.addServices(request.getStart() ? start(service) : stop(service));
+      if (request.getWatch() && service.getOrder().getStop()) {
+        // A restart is not done when its services have stopped.
+        var waiting = StackServiceState.STACK_SERVICE_STATE_WAITING;
+        answer.addServices(stop(service).toBuilder().setState(waiting));
+      } else {
+        answer.addServices(request.getStart() ? start(service) : stop(service));
+      }
     }
+  }
+
+  /// Returns the changes that let the leader finish the request by itself. They replace the orders
+  /// of earlier requests. One service needs no order, unless it is restarted.
+  List<Change> orders() {
+    var starts = request.getStart();
+    var isOpen = chosen.values().stream().anyMatch(service -> service.getStopped() == starts);
+    if (!request.getRestart() && (!isOpen || chosen.size() == 1)) {
+      return StopStartPlanner.reorder(chosen.values(), null);
+    }
+    var order =
+        StopStartOrder.newBuilder()
+            .setStack(request.getStack())
+            .setStop(!starts)
+            .setStart(starts || request.getRestart())
+            .setRerun(request.getRerun() && request.getRestart());
+    // A client repeats its request until all services are done.
+    var present = chosen.values().iterator().next().getOrder();
+    var isRepeated = order.setSince(present.getSince()).build().equals(present);
+    return StopStartPlanner.reorder(
+        chosen.values(), isRepeated ? present : order.setSince(Times.timestamp(now)).build());
   }
 
   /// Returns the changes for one service, or none if only waiting is left.
@@ -105,15 +159,17 @@ final class StopStartSteps {
     }
     if (changes.isEmpty()) {
       var stopped = stopped(state, service);
-      changes.add(ChangeSets.update(stopped));
+      var ordered = service.hasOrder() ? stopped.toBuilder().setOrder(service.getOrder()) : null;
+      changes.add(ChangeSets.update(ordered == null ? stopped : ordered.build()));
       changes.addAll(Stacks.interruption(state, stopped));
     }
     return waiting(name, "its tasks to end");
   }
 
-  /// Returns a service that runs as stopped.
+  /// Returns a service that runs as stopped, and without an order.
   static Service stopped(ClusterState state, Service service) {
-    var stopped = service.toBuilder().setStopped(true).clearUpdateStatus().clearStoppedSlots();
+    var stopped =
+        service.toBuilder().setStopped(true).clearUpdateStatus().clearStoppedSlots().clearOrder();
     tasks(state, service)
         .map(Task::getSlot)
         .filter(slot -> slot > 0 && slot <= VolumeLocator.SLOT_MAX)
@@ -134,7 +190,7 @@ final class StopStartSteps {
     if (request.getRerun() && !JobRuns.isJob(service) && changes.isEmpty()) {
       tasks(state, service)
           .filter(task -> ServiceStates.hasCompleted(service, task))
-          .filter(task -> Times.instant(task.getCreatedAt()).isBefore(now))
+          .filter(task -> Times.instant(task.getCreatedAt()).isBefore(requestedAt))
           .limit(StateLimits.CHANGES_PER_SET - 1)
           .forEach(
               task -> changes.add(ChangeSets.desire(task.getId(), TaskState.TASK_STATE_SHUTDOWN)));

@@ -231,7 +231,7 @@ final class RebootSteps {
   private void recover(Node node) {
     var health = health(node);
     var before = reboot.getBaseline();
-    var worse = health.regression(before).or(() -> health.lostTunnel(before));
+    var worse = health.regression(before);
     var monitor = health.isEncrypted() ? MONITOR_ENCRYPTED : MONITOR;
     if (worse.isPresent()) {
       reboot.clearHealthySince();

@@ -4,10 +4,12 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
+import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Mode;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodePart;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -132,9 +134,9 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
     return found;
   }
 
-  /// Describes something that is worse than in the baseline.
+  /// Describes something that is worse than in the baseline, such as a new condition of the node.
   Optional<String> regression(UpgradeBaseline before) {
-    return lostCapability(before).or(() -> newTrouble(before));
+    return lostCapability(before).or(() -> lostTunnel(before)).or(() -> newTrouble(before));
   }
 
   private Optional<String> newTrouble(UpgradeBaseline before) {
@@ -164,6 +166,17 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
                 "service %s lacks %d of its replicas"
                     .formatted(service.getSpec().getName(), missing)));
       }
+    }
+    for (var condition : NodeConditions.acute(node)) {
+      // An upgrade may take the node down and back up again.
+      if (condition.getType() != NodePart.NODE_PART_SESSION) {
+        found.put(condition.getType().name(), new Problem(1, condition.getMessage()));
+      }
+    }
+    // An ordinary start of the proxy is no condition, but the next node must wait for it.
+    if (node.getDescription().hasProxyOutage()) {
+      var reason = node.getDescription().getProxyOutage().getReason();
+      found.put(NodePart.NODE_PART_PROXY.name(), new Problem(1, "it serves no routes: " + reason));
     }
     // A node lists a port only while it can't serve it.
     for (var capability : node.getDescription().getCapabilitiesList()) {

@@ -111,7 +111,7 @@ final class ProblemFinderTest {
   }
 
   @Test
-  void anHourOfUpdatesScalingAndDrainsHasNoProblem() {
+  void anHourOfUpdatesScalingAndDrainsHasNoProblemButTheSpreadThatADrainCosts() {
     var agent = replicated("agent", 1);
     agent.getModeBuilder().getGlobalBuilder();
     var first = replicated("api", 3);
@@ -128,7 +128,7 @@ final class ProblemFinderTest {
       }
       for (var step = 0; step < 12; step++) {
         world.pass(ofSeconds(5));
-        assertThat(ids()).as("minute %d", minute).isEmpty();
+        assertThat(ids()).as("minute %d", minute).allMatch(id -> id.startsWith("spread-lost/"));
         world.work();
       }
     }

@@ -6,15 +6,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.StackServiceState;
 import dev.skein.proto.v1.StopStartRequest;
 import dev.skein.proto.v1.StopStartResponse;
 import dev.skein.proto.v1.Task;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 final class StopStartStepsTest extends StackWorld {
@@ -66,6 +69,60 @@ final class StopStartStepsTest extends StackWorld {
     assertThat(step(true).getServices(1).getMessage()).isEqualTo("waits for db to start");
     carryOut(true);
     assertThat(live("web")).hasSize(1);
+  }
+
+  private void order(StopStartRequest.Builder request) throws Rejection {
+    new StopStartSteps(ReadScope.all(world.state()), request.setStack("shop").build(), world.now())
+        .orders()
+        .forEach(world::change);
+  }
+
+  @Test
+  void theLeaderFinishesARestartInOrderWithoutItsClient() throws Rejection {
+    depend("web", "db", DEPENDENCY_CONDITION_STARTED);
+    deployed();
+    var before = List.of(task("web").getId(), task("db").getId());
+
+    order(StopStartRequest.newBuilder().setRestart(true));
+    world.settle();
+    assertThat(live("web")).isEmpty();
+    assertThat(live("db")).hasSize(1);
+    world.changeLeader().passWorking(ofSeconds(20));
+
+    for (var name : List.of("web", "db")) {
+      assertThat(live(name)).singleElement().extracting(Task::getId).isNotIn(before);
+      assertThat(service(name).hasOrder()).isFalse();
+    }
+  }
+
+  @Test
+  void aLaterStopEndsARestart() throws Rejection {
+    depend("web", "db", DEPENDENCY_CONDITION_STARTED);
+    deployed();
+    order(StopStartRequest.newBuilder().setRestart(true));
+    world.settle();
+
+    order(StopStartRequest.newBuilder());
+    world.passWorking(ofSeconds(20));
+
+    assertThat(List.of(service("web"), service("db")))
+        .allMatch(each -> each.getStopped() && !each.hasOrder());
+  }
+
+  @Test
+  void aStartThatWaitsForLongIsAProblem() throws Rejection {
+    depend("web", "db", DEPENDENCY_CONDITION_STARTED);
+    deployed();
+    carryOut(false);
+    order(StopStartRequest.newBuilder().setStart(true));
+    world.settle();
+
+    var later = world.now().plusSeconds(601);
+    assertThat(StopStartProblems.of(new Observation(world.state(), Map.of(), List.of(), later)))
+        .singleElement()
+        .extracting(Problem::getCause)
+        .asString()
+        .contains("web is still stopped");
   }
 
   @Test

@@ -192,6 +192,7 @@ record TunnelTraffic(
     }
     var open = new ArrayList<>(listeners());
     open.add("tcp . " + DEFAULT_TRANSFER_PORT);
+    open.add("tcp . " + HostTaskNetwork.PROBED_PORT);
     var others = "iifname %s meta mark != %d drop".formatted(link, Firewall.ADMITTED);
     return Map.of(
         "admitted", admitted(link, open),

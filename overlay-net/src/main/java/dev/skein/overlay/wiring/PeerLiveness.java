@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -37,6 +38,9 @@ public final class PeerLiveness implements AutoCloseable {
 
   /// A node is lost after this many rounds without an answer.
   private static final int MISSES_MAX = 3;
+
+  /// Keeps the cluster's probes from growing with the square of its size.
+  private static final int NODES_PER_ROUND = 8;
 
   private record Path(Namespace from, String nodeId, String address) {}
 
@@ -90,7 +94,7 @@ public final class PeerLiveness implements AutoCloseable {
           .removeIf(
               each -> !paths.getOrDefault(each.getKey(), List.of()).contains(each.getValue().path));
       report();
-      paths.values().stream()
+      due(paths).stream()
           .flatMap(toNode -> choose(toNode).stream())
           .distinct()
           .collect(Collectors.groupingBy(Path::from))
@@ -120,6 +124,23 @@ public final class PeerLiveness implements AutoCloseable {
       }
     }
     return paths;
+  }
+
+  /// The paths to the nodes that this round probes: all that have missed a probe, and a few others
+  /// in turn. A node whose turn it is not counts as having answered.
+  private List<List<Path>> due(Map<String, List<Path>> paths) {
+    var due = new ArrayList<List<Path>>();
+    var turns = Math.ceilDiv(paths.size(), NODES_PER_ROUND);
+    var place = 0;
+    for (var toNode : new TreeMap<>(paths).entrySet()) {
+      var last = answers.get(toNode.getKey());
+      if (place++ % turns == round % turns || (last != null && last.round < round)) {
+        due.add(toNode.getValue());
+      } else if (last != null) {
+        answers.put(toNode.getKey(), new Answer(last.path, round + 1));
+      }
+    }
+    return due;
   }
 
   /// While the proven path is silent the others take turns: perhaps only its task has ended.

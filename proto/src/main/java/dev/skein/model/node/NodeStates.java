@@ -9,6 +9,9 @@ import dev.skein.proto.v1.NodeState;
 
 /// Tests a node's state, which the leader observes, and its availability, which users set.
 public final class NodeStates {
+  /// How many of its last returns a node's status has.
+  public static final int RETURNS_KEPT = 3;
+
   private NodeStates() {}
 
   public static boolean isReady(Node node) {

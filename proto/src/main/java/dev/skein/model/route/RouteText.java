@@ -29,7 +29,9 @@ public final class RouteText {
   private static final String STICKY_COOKIE = "skein-sticky";
   private static final com.google.protobuf.Duration HSTS = Times.proto(Duration.ofDays(365));
   private static final List<String> SWITCHES =
-      words("strip-prefix allow-http h2c sticky access-log hsts cors maintenance https compress");
+      words(
+          "strip-prefix allow-http h2c sticky access-log hsts cors maintenance https compress"
+              + " prefer-local");
   private static final List<String> SETTINGS =
       words(
           """
@@ -221,6 +223,7 @@ public final class RouteText {
       case "auth-sign-in" -> route.getForwardAuthBuilder().setSignIn(value);
       case "https" -> route.setHttps(isOn(key, value));
       case "compress" -> route.setCompress(isOn(key, value));
+      case "prefer-local" -> route.setPreferLocal(isOn(key, value));
       default -> throw unknown(key);
     }
   }
@@ -326,6 +329,7 @@ public final class RouteText {
     add(text, !auth.getSignIn().isEmpty(), "auth-sign-in=" + auth.getSignIn());
     add(text, route.getHttps(), "https");
     add(text, route.getCompress(), "compress");
+    add(text, route.getPreferLocal(), "prefer-local");
     return text.toString();
   }
 

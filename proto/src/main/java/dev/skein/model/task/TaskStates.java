@@ -45,6 +45,11 @@ public final class TaskStates {
         && !isTerminal(task.getStatus().getState());
   }
 
+  /// Whether the task stood by, is wanted again, and still has its successor beside it.
+  public static boolean hasReturned(Task task) {
+    return !task.getStandbyFor().isEmpty() && wantsToRun(task);
+  }
+
   /// The desired state that the task's node is told.
   public static TaskState toldDesired(Task task) {
     return standsBy(task) ? TaskState.TASK_STATE_RUNNING : task.getDesiredState();

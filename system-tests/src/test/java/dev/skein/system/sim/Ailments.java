@@ -1,5 +1,9 @@
 package dev.skein.system.sim;
 
+import dev.skein.model.node.NodeConditions;
+import dev.skein.proto.v1.NodeAilment;
+import dev.skein.proto.v1.NodeChecks;
+import dev.skein.proto.v1.NodePart;
 import dev.skein.worker.agent.task.TaskEffect;
 import java.time.Duration;
 import java.util.EnumSet;
@@ -24,6 +28,8 @@ final class Ailments {
     HUNG_DISK,
     /// Writes of tasks, arriving copies and preparations of tasks fail.
     UNWRITABLE_DISK,
+    /// Comes with [#UNWRITABLE_DISK] if the disk is not full, but read-only.
+    READ_ONLY_DISK,
     /// The runtime's operations wait.
     HUNG_RUNTIME
   }
@@ -38,6 +44,28 @@ final class Ailments {
 
   boolean has(Kind kind) {
     return present.contains(kind);
+  }
+
+  /// How long a real node takes to notice an ailment.
+  static Duration noticedAfter(Kind kind) {
+    return Duration.ofSeconds(kind == Kind.HUNG_DISK ? 22 : kind == Kind.HUNG_RUNTIME ? 8 : 2);
+  }
+
+  /// What a node reports that has noticed its ailments.
+  NodeChecks checks() {
+    var checks = NodeChecks.newBuilder();
+    if (!canWrite()) {
+      var failure =
+          has(Kind.READ_ONLY_DISK) ? NodeAilment.NODE_AILMENT_FAILS : NodeAilment.NODE_AILMENT_FULL;
+      var ailment = has(Kind.HUNG_DISK) ? NodeAilment.NODE_AILMENT_HANGS : failure;
+      checks.addConditions(NodeConditions.of(NodePart.NODE_PART_DISK, ailment, "its disk fails"));
+    }
+    if (has(Kind.HUNG_RUNTIME)) {
+      checks.addConditions(
+          NodeConditions.of(
+              NodePart.NODE_PART_RUNTIME, NodeAilment.NODE_AILMENT_FAILS, "its runtime hangs"));
+    }
+    return checks.build();
   }
 
   boolean canWrite() {

@@ -6,6 +6,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeStatus;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.UpdateStatus;
 import dev.skein.proto.v1.VolumeJob;
@@ -37,6 +38,8 @@ final class CodeInvariant {
       case Task task -> codes(task.getStatus());
       case Node node -> codes(node.getStatus());
       case Service service -> codes(service.getUpdateStatus());
+      // No release has words for this code.
+      case TaskStatus status when status.getErrCode() == TaskCode.TASK_CODE_BAD_DISK -> null;
       case TaskStatus status when status.getErrCodeValue() != 0 ->
           new Codes(
               status.getErrCode(), MessageCodes.of(status.toBuilder().clearErrCode().build()));

@@ -158,7 +158,8 @@ final class CommitInvariants {
     }
     var filling = SlotHistory.of(state, slot).filling();
     var isMoved = filling.stream().anyMatch(task -> !task.getMovedFrom().isEmpty());
-    var most = isStartFirst(service) || isMoved ? 2 : 1;
+    var hasReturned = filling.stream().anyMatch(TaskStates::hasReturned);
+    var most = isStartFirst(service) || isMoved || hasReturned ? 2 : 1;
     require(
         filling.size() <= most,
         "slot %s is filled by %d tasks: %s",

@@ -7,6 +7,7 @@ import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.node.NodeConditions;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -18,8 +19,9 @@ import java.time.Instant;
 import java.util.HashSet;
 import org.jspecify.annotations.Nullable;
 
-/// Replicas move only as the cluster's rearrangement says, and only a limited number at once. None
-/// is stopped before its successor runs. A failed successor is not replaced: the old task stays.
+/// Replicas move only as the cluster's rearrangement says, and only a limited number at once, or
+/// away from a sick node. None is stopped before its successor runs. A failed successor is not
+/// replaced: the old task stays.
 final class MoveInvariant {
   void check(Commit commit, Instant now) {
     for (var change : commit.changes()) {
@@ -40,6 +42,11 @@ final class MoveInvariant {
   }
 
   private static void isAskedFor(Task task, ClusterState state) {
+    var origin = state.task(task.getMovedFrom());
+    var node = origin == null ? null : state.node(origin.getNodeId());
+    if (node != null && NodeConditions.failsReplicas(node)) {
+      return;
+    }
     var cluster = state.cluster();
     require(
         cluster != null

@@ -169,10 +169,14 @@ public final class SimulatedCluster {
 
   /// Elects the first leader, which creates the cluster.
   void found() {
+    found(false);
+  }
+
+  void found(boolean autopilot) {
     elect();
     var founded = Cluster.newBuilder().setId("cluster").setFeatureLevel(FeatureLevels.PROGRAM);
     var orchestration = founded.getSpecBuilder().getOrchestrationBuilder();
-    orchestration.setTaskHistoryRetentionLimit(chance.below(6));
+    orchestration.setTaskHistoryRetentionLimit(chance.below(6)).setAutopilot(autopilot);
     propose(ChangeSets.create(founded.build()));
   }
 

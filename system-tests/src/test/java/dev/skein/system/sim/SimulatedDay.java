@@ -155,7 +155,7 @@ final class SimulatedDay {
   }
 
   private Consumer<Boolean> ailment(Ailments.Kind kind) {
-    return on -> node().ailments().set(kind, on);
+    return on -> node().ail(kind, on);
   }
 
   /// Cuts the link between two nodes, or all links of one.
@@ -173,7 +173,8 @@ final class SimulatedDay {
   }
 
   private void turnReadOnly() {
-    var readOnly = ailment(Ailments.Kind.UNWRITABLE_DISK);
+    var readOnly =
+        ailment(Ailments.Kind.UNWRITABLE_DISK).andThen(ailment(Ailments.Kind.READ_ONLY_DISK));
     lasting(
         () -> readOnly.accept(true),
         () -> {

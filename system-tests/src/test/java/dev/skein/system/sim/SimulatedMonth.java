@@ -77,7 +77,7 @@ final class SimulatedMonth {
     this.budgets = budgets;
     this.known = known;
     cluster = new SimulatedCluster(plan.seed(), planners, true);
-    cluster.found();
+    cluster.found(true);
     MANAGERS.forEach(name -> cluster.join(name, NodeRole.NODE_ROLE_MANAGER));
     WORKERS.forEach(name -> cluster.join(name, NodeRole.NODE_ROLE_WORKER));
     quorum = new SimulatedQuorum(cluster, MANAGERS.stream().map(cluster::worker).toList());

@@ -314,12 +314,17 @@ final class SimulatedUser {
     cluster.propose(new RearrangeAdmission.Rearrange(request.build(), ids.next(), cluster.now()));
   }
 
-  /// Turns automatic rebalancing on or off, or changes whether a node is ephemeral.
+  /// Turns automatic rebalancing and the autopilot on or off, or changes whether a node is
+  /// ephemeral.
   private void setSelfCare() {
     var present = state().cluster();
     if (present != null && chance.in(2)) {
       var changed = present.toBuilder();
-      changed.getSpecBuilder().getOrchestrationBuilder().setAutoRebalance(chance.in(2));
+      changed
+          .getSpecBuilder()
+          .getOrchestrationBuilder()
+          .setAutoRebalance(chance.in(2))
+          .setAutopilot(chance.in(3));
       propose(ChangeSets.update(changed.build()));
     } else {
       // Removed nodes don't come back, so some must stay.

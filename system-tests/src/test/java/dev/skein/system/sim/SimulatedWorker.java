@@ -45,7 +45,7 @@ final class SimulatedWorker {
 
   private final String id;
   private final String address;
-  private final NodeDescription description;
+  private NodeDescription description;
   private final SimulatedCluster cluster;
   private final SimulatedTime time;
   private final Chance chance;
@@ -134,6 +134,17 @@ final class SimulatedWorker {
 
   boolean isPowered() {
     return powered;
+  }
+
+  /// Begins or ends an ailment, which the node reports when it has noticed that.
+  void ail(Ailments.Kind kind, boolean on) {
+    ailments.set(kind, on);
+    time.after(
+        on ? Ailments.noticedAfter(kind) : Duration.ofSeconds(2),
+        () -> {
+          description = description.toBuilder().setChecks(ailments.checks()).build();
+          on(new AgentEvent.Described(description));
+        });
   }
 
   Ailments ailments() {
@@ -696,10 +707,11 @@ final class SimulatedWorker {
   /// Pulls layer by layer, as long as the agent lives and wants the task; then prepares it.
   private void pull(String taskId, int layersLeft) {
     if (layersLeft == 0) {
+      TaskEvent failure = new TaskEvent.PrepareFailed("no space left on device");
       tell(
           taskId,
           isDiskFull() || (!cluster.isScripted() && chance.in(100))
-              ? new TaskEvent.PrepareFailed("no space left on device")
+              ? (ailments.canWrite() ? failure : new TaskEvent.FailedOnBadDisk(failure))
               : new TaskEvent.Prepared(),
           chance.millis(1, 300));
       return;

@@ -202,7 +202,7 @@ final class CrashStoryTest {
   @Test
   @Order(4)
   @ReleaseOnly(gateRows = "cut off a worker")
-  void aFrozenWorkersReplicasRunElsewhereAndItStopsItsOwnWhenItThaws() throws Exception {
+  void aFrozenWorkersReplicasRunElsewhereAndNothingRunsTwiceWhenItThaws() throws Exception {
     var w2 = CLUSTER.node("w2");
     var id = w2.id();
     assertThat(Tasks.running(m1, SERVICE)).anyMatch(task -> task.node().equals(id));

@@ -71,7 +71,8 @@ abstract class OffersStory {
   void withoutATerminalTheCommandsArePrintedAndAFailureIsAWarning() throws Exception {
     assertThat(withoutTerminal(CLUSTER.leader().host()))
         .contains("https://letsencrypt.org/repository/", "  skein swarm update --acme-agree-terms")
-        .contains("  skein volume repository add backups", "  skein alert channel add ops -");
+        .contains("  skein volume repository add backups", "  skein alert channel add ops -")
+        .contains("  skein swarm update --autopilot");
     assertThat(withoutTerminal("unix://" + CLUSTER.directory().resolve("none")))
         .startsWith("Warning: ");
   }
@@ -122,6 +123,7 @@ abstract class OffersStory {
       answer("daily?", "y");
       answer("URL (", "http" + origin + "/bad/hunter2");
       answer("URL (", "http" + origin + "/good/hunter2");
+      answer("Switch it on?", "y");
       assertThat(terminal.waitFor(Await.SOON.toSeconds(), TimeUnit.SECONDS)).isTrue();
       assertThat(Files.readString(screen))
           .contains("terms of the CA at https" + origin, "HTTP 404", "ops: sent to")
@@ -139,7 +141,7 @@ abstract class OffersStory {
                   .contains("skein-state"));
     } finally {
       terminal.destroyForcibly();
-      var _ = cli.run(words("swarm update --backup-rm --acme-agree-terms=false"));
+      var _ = cli.run(words("swarm update --backup-rm --acme-agree-terms=false --autopilot=false"));
       var _ = cli.run(words("alert channel rm ops"));
       server.stop(0);
     }

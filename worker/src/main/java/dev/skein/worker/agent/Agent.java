@@ -122,7 +122,7 @@ public final class Agent implements AutoCloseable {
             files,
             migrations,
             TaskEffectExecutor.Timeouts.DEFAULT,
-            (id, event) -> post(new AgentEvent.OfTask(id, event)));
+            this::happened);
     runner.beforeRemoval(task -> hooks.removal.accept(task));
     logs = new LogPublisher(tasks::get, runner::runtimeOf, () -> hooks.storedLogs.get(), blocking);
     var memory = FirstRelease.completed(journal.read());
@@ -318,6 +318,20 @@ public final class Agent implements AutoCloseable {
   }
 
   // ---- Events
+
+  /// A failed start waits for a check of the disk, so that the leader does not blame the task.
+  private void happened(String taskId, TaskEvent event) {
+    if (event instanceof TaskEvent.PrepareFailed || event instanceof TaskEvent.StartFailed) {
+      Thread.ofVirtual().name("failed-start").start(() -> postFailure(taskId, event));
+    } else {
+      post(new AgentEvent.OfTask(taskId, event));
+    }
+  }
+
+  private void postFailure(String taskId, TaskEvent failure) {
+    var event = hooks.diskFails.getAsBoolean() ? new TaskEvent.FailedOnBadDisk(failure) : failure;
+    post(new AgentEvent.OfTask(taskId, event));
+  }
 
   private void post(AgentEvent event) {
     post(() -> events.add(event));

@@ -12,6 +12,7 @@ import io.grpc.Channel;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -27,6 +28,12 @@ public final class AgentHooks {
   Supplier<List<StoredLog>> storedLogs = List::of;
   Consumer<WorkerTask> removal = _ -> {};
   Consumer<LogSettings> logSettings = _ -> {};
+  BooleanSupplier diskFails = () -> false;
+
+  /// Sets the check of the disk that follows a failed start; it is used on threads that may block.
+  public void checkDiskWith(BooleanSupplier fails) {
+    diskFails = fails;
+  }
 
   /// Sets the store that keeps the logs of removed tasks; it is used on threads that may block.
   ///

@@ -45,6 +45,7 @@ final class SessionKeeper {
   private final Listener listener;
   private final Thread heart;
   private Instant connectAt;
+  private boolean isCopy;
   private volatile @Nullable ManagerSession session;
 
   /// The time between heartbeats; null until a manager has accepted the session.
@@ -116,6 +117,7 @@ final class SessionKeeper {
   void accepted(String sessionId, Duration told) {
     LOG.debug("session {} with {}", sessionId, finder.next());
     finder.accepted();
+    isCopy = false;
     period = told;
     LockSupport.unpark(heart);
   }
@@ -163,6 +165,9 @@ final class SessionKeeper {
   private void disconnected(Status status, @Nullable String leader) {
     if (isConnected()) {
       LOG.info("the session with {} ended: {}", finder.next(), reason(status));
+    } else if (status.getCode() == Status.Code.ALREADY_EXISTS && !isCopy) {
+      isCopy = true;
+      LOG.warn("the leader refuses this node: {}", status.getDescription());
     } else {
       LOG.debug("{} took no session: {}", finder.next(), status);
     }

@@ -3,6 +3,7 @@ package dev.skein.cli.command.cluster;
 import dev.skein.cli.client.ContextStore;
 import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.command.swarm.SwarmCommands;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
@@ -55,8 +56,13 @@ public final class ClusterCommands {
                 + " command after an interruption.")
         .arguments(2, MACHINES_MAX + 1)
         .flags(FLAGS)
+        .flags(
+            Flag.string(
+                "witness", "[user@]host", "A further machine that only votes, and runs no tasks"),
+            SwarmCommands.AUTOPILOT)
         .examples(
             "skein cluster create prod root@203.0.113.1 root@203.0.113.2 root@203.0.113.3",
+            "skein cluster create --witness root@203.0.113.9 prod root@web1 root@web2",
             "skein cluster create --advertise-addr web1=10.0.0.1 prod admin@web1:2222")
         .does(ClusterCommands::runCreate);
   }
@@ -78,7 +84,17 @@ public final class ClusterCommands {
     ContextStore.requireValid(name);
     var store = context.contexts();
     var words = arguments.positional();
-    var machines = words.subList(1, words.size()).stream().map(Machine::parse).toList();
+    var machines = new ArrayList<Machine>();
+    words.subList(1, words.size()).forEach(word -> machines.add(Machine.parse(word)));
+    var witness = arguments.has("witness") ? Machine.parse(arguments.text("witness", "")) : null;
+    if (witness != null) {
+      machines.remove(witness);
+      if (machines.size() < 2 || managersMax(arguments, CREATED_MANAGERS_MAX) < 3) {
+        throw new UsageException("--witness needs two other machines, and at least three managers");
+      }
+      // The first machine founds the cluster, and the next ones become its managers.
+      machines.add(1, witness);
+    }
     try (var packages = new Packages(arguments.text("package"))) {
       var survey = survey(context, arguments, machines);
       // An earlier attempt may have founded the cluster.
@@ -102,6 +118,9 @@ public final class ClusterCommands {
       var version = before.exists() ? before.version() : packages.version();
       var plan = survey.plan(before, managers, managersMax(arguments, CREATED_MANAGERS_MAX));
       var setup = new ClusterSetup(context, survey, plan);
+      if (witness != null) {
+        setup.useWitness(witness, before);
+      }
       setup.install(packages, version, managers);
       var first = before.exists() ? managers.getFirst() : setup.found(name);
       // Whoever finds the context's manager down sees the others in `context ls`.
@@ -119,7 +138,11 @@ public final class ClusterCommands {
     }
     context.connectTo(null, null, null, null);
     context.useContext(name);
-    ProductionOffers.offer(context);
+    if (arguments.has("autopilot")) {
+      ProductionOffers.offerWithAutopilot(context, arguments.is("autopilot"));
+    } else {
+      ProductionOffers.offer(context);
+    }
     return ExitCode.SUCCESS;
   }
 

@@ -2,6 +2,7 @@ package dev.skein.cli.command.cluster;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.model.network.Networks;
+import dev.skein.model.node.NodeLabels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.tunnel.Tunnels;
@@ -20,9 +21,6 @@ import java.util.TreeMap;
 record ClusterFacts(Cluster cluster, List<Node> nodes) {
   /// A cluster that is not founded yet.
   static final ClusterFacts NONE = new ClusterFacts(Cluster.getDefaultInstance(), List.of());
-
-  /// The label of a worker that the other nodes have reached on the managers' port.
-  static final String PROMOTABLE = "skein.promotable";
 
   static ClusterFacts read(EngineClient client) throws IOException {
     return new ClusterFacts(
@@ -96,7 +94,7 @@ record ClusterFacts(Cluster cluster, List<Node> nodes) {
 
   List<Node> promotable() {
     return nodes.stream()
-        .filter(node -> !isManager(node) && node.getSpec().containsLabels(PROMOTABLE))
+        .filter(node -> !isManager(node) && node.getSpec().containsLabels(NodeLabels.PROMOTABLE))
         .filter(node -> NodeStates.isReady(node) && NodeStates.isActive(node))
         .filter(node -> !node.getSpec().getEphemeral())
         .toList();

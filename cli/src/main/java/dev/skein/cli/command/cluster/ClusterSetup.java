@@ -11,9 +11,11 @@ import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.progress.Poller;
+import dev.skein.model.node.NodeLabels;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import java.io.IOException;
@@ -25,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /// Carries out a plan: installs, founds, joins, promotes, and waits until the nodes work. It keeps
 /// no state of its own. After an interruption, a new survey finds what is left to do.
@@ -41,6 +44,8 @@ final class ClusterSetup {
 
   /// The machines that are no nodes yet.
   private final Map<Machine, Place> places = new HashMap<>();
+
+  private @Nullable Machine witness;
 
   ClusterSetup(CommandContext context, MachineSurvey survey, Plan plan) {
     this.context = context;
@@ -106,6 +111,19 @@ final class ClusterSetup {
     }
   }
 
+  /// Makes a machine the witness. Call it before anything is changed.
+  ///
+  /// @throws FailureException if the plan does not make it a manager beside the founder
+  void useWitness(Machine machine, ClusterFacts cluster) throws FailureException {
+    var place = places.get(machine);
+    if (place != null && plan.managers().indexOf(place) < (cluster.exists() ? 0 : 1)) {
+      throw new FailureException(
+          "%s can't be the witness: it and two other machines must reach each other on 2377/tcp."
+              .formatted(machine.name()));
+    }
+    witness = machine;
+  }
+
   /// Founds the cluster, and returns its first manager.
   Machine found(String name) throws IOException {
     var first = plan.managers().getFirst();
@@ -132,6 +150,14 @@ final class ClusterSetup {
     for (var node : plan.promoted()) {
       names.putIfAbsent(ClusterFacts.hostname(node), ClusterFacts.hostname(node));
       update(client, node.getId(), spec -> spec.setRole(NodeRole.NODE_ROLE_MANAGER));
+    }
+    if (witness != null) {
+      update(
+          client,
+          Objects.requireNonNull(facts.get(witness)).text("hostname"),
+          spec ->
+              spec.putLabels(NodeLabels.WITNESS, "true")
+                  .setAvailability(NodeAvailability.NODE_AVAILABILITY_DRAIN));
     }
     var looks =
         new Poller<>(context, LOOK_PAUSE.toNanos(), () -> ClusterFacts.read(client))
@@ -169,7 +195,7 @@ final class ClusterSetup {
       update(
           manager,
           place.machine().text("hostname"),
-          spec -> spec.putLabels(ClusterFacts.PROMOTABLE, "true"));
+          spec -> spec.putLabels(NodeLabels.PROMOTABLE, "true"));
     }
   }
 

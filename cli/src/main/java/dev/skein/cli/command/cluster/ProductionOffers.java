@@ -18,6 +18,8 @@ import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Repository;
 import java.io.Console;
 import java.io.IOException;
@@ -27,8 +29,9 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 
-/// Offers what production needs and a cluster still lacks: ACME, backups and a channel for alerts.
-/// It runs the ordinary commands with the answers, and prints the commands for whatever is skipped.
+/// Offers what production needs and a cluster still lacks: ACME, backups, a channel for alerts, and
+/// the autopilot. It runs the ordinary commands with the answers, and prints the commands for
+/// whatever is skipped.
 public final class ProductionOffers {
   private static final String REPOSITORY = "backups";
   private static final String CHANNEL = "ops";
@@ -55,15 +58,32 @@ public final class ProductionOffers {
   ///
   /// @param context must lead to the cluster, as after [CommandContext#useContext]
   public static void offer(CommandContext context) {
+    offer(context, true);
+  }
+
+  /// As [#offer(CommandContext)], after a choice about the autopilot.
+  ///
+  /// @throws IOException if the autopilot that the user has chosen can't be switched on
+  public static void offerWithAutopilot(CommandContext context, boolean isOn) throws IOException {
+    if (isOn) {
+      try (var client = context.client()) {
+        var _ = new ProductionOffers(context, client).swarmUpdate("--autopilot");
+      }
+    }
+    offer(context, false);
+  }
+
+  private static void offer(CommandContext context, boolean offersAutopilot) {
     try (var client = context.client()) {
-      new ProductionOffers(context, client).offerAll();
+      new ProductionOffers(context, client).offerAll(offersAutopilot);
     } catch (IOException | RuntimeException e) {
       context.warn("cannot tell what the cluster lacks for production: " + e.getMessage());
     }
   }
 
-  private void offerAll() throws IOException {
-    var spec = client.get("/swarm", Cluster.getDefaultInstance()).getSpec();
+  private void offerAll(boolean offersAutopilot) throws IOException {
+    var cluster = client.get("/swarm", Cluster.getDefaultInstance());
+    var spec = cluster.getSpec();
     var acme = spec.getRouting().getAcme();
     if (!acme.getAgreeTerms()) {
       var terms =
@@ -85,6 +105,15 @@ public final class ProductionOffers {
           this::addChannel,
           "alert channel add " + CHANNEL + " - < URL_FILE",
           "alert test");
+    }
+    if (offersAutopilot
+        && !spec.getOrchestration().getAutopilot()
+        && cluster.getFeatureLevel() >= Feature.FEATURE_MEANINGS_VALUE
+        && client.list("/nodes", Node.getDefaultInstance()).size() > 1) {
+      propose(
+          "The autopilot spreads replicas again after a failure, and replaces a dead manager.",
+          console -> confirms(console, "Switch it on?") && swarmUpdate("--autopilot"),
+          "swarm update --autopilot");
     }
     if (!skipped.isEmpty()) {
       context.println("\nBefore production, run these commands:");

@@ -42,6 +42,9 @@ final class NodeListCommand {
         ListingFlags.print(context, arguments, listing(info).addAll(nodes).sortBy("Hostname"));
     if (!idsOnly && !arguments.has("format")) {
       for (JsonElement node : nodes) {
+        if (Json.at(node, "Conditions") instanceof JsonArray conditions) {
+          conditions.forEach(each -> context.err().println(conditionLine(node, each)));
+        }
         if (Json.at(node, "Status.RestartUntil") != null) {
           context
               .err()
@@ -54,6 +57,13 @@ final class NodeListCommand {
       }
     }
     return code;
+  }
+
+  private static String conditionLine(JsonElement node, JsonElement condition) {
+    return UserText.oneLine(
+        Json.text(node, "Description.Hostname")
+            + (Json.at(condition, "Until") == null ? ": " : ": until a moment ago, ")
+            + Json.text(condition, "Message"));
   }
 
   private static Listing<JsonElement> listing(JsonObject info) {

@@ -34,7 +34,7 @@ final class RouteFlags {
                   + " redirect=TARGET, redirect-status=, request-header=NAME:VALUE,"
                   + " response-header=NAME:VALUE, hsts[=AGE], cors[=ORIGIN], compress, https,"
                   + " maintenance[=SECRET], maintenance-allow=CIDR, forward-auth=HOST[/PATH],"
-                  + " auth-header=NAME, auth-sign-in=URL")
+                  + " auth-header=NAME, auth-sign-in=URL, prefer-local")
           .reading(RouteText::parse);
 
   private RouteFlags() {}
@@ -114,7 +114,7 @@ final class RouteFlags {
   }
 
   static JsonObject json(Route route) {
-    if (Routes.hasNewerOptions(route)) {
+    if (Routes.hasNewerOptions(route) || route.getPreferLocal()) {
       return ProtoJson.toJson(route);
     }
     JsonObject json = new JsonObject();

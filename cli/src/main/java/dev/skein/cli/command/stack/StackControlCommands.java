@@ -11,6 +11,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.proto.v1.StopStartRequest;
+import dev.skein.proto.v1.StopStartResponse;
 import java.io.IOException;
 import java.util.List;
 
@@ -63,6 +64,11 @@ final class StackControlCommands {
       request.addServices(StackLookup.service(target.stack(), word, known));
     }
     StopStartCommands.warnOfStop(context, List.of(operations));
+    if (operations.length > 1 && leaderRestarts(context, client, target.stack(), request.build())) {
+      var progress = StackLookup.query(target.stack(), "start").with("watch", "true");
+      return StopStartCommands.follow(
+          context, arguments, client, progress, request.clearRerun().build());
+    }
     for (var operation : operations) {
       var code =
           StopStartCommands.follow(
@@ -76,6 +82,16 @@ final class StackControlCommands {
       }
     }
     return ExitCode.SUCCESS;
+  }
+
+  /// Returns false if the cluster is too old to start the services again by itself.
+  private static boolean leaderRestarts(
+      CommandContext context, EngineClient client, String stack, StopStartRequest request)
+      throws IOException {
+    var target = StackLookup.query(stack, "stop").with("restart", "true");
+    var answer = client.post(target, request, StopStartResponse.getDefaultInstance());
+    answer.getWarningsList().forEach(context::warn);
+    return answer.getRestarts();
   }
 
   static Leaf exec() {

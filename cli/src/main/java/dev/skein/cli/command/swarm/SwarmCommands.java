@@ -73,6 +73,16 @@ public final class SwarmCommands {
       Flag.uint("encrypt-port", "UDP port of the encrypted traffic; 2377 at first");
   private static final Flag AUTO_REBALANCE =
       Flag.bool("auto-rebalance", "Rebalance when a node joins or returns");
+  public static final Flag AUTOPILOT =
+      Flag.bool(
+          "autopilot",
+          "Keep replicas spread, and replace a dead manager with a worker that has the label"
+              + " skein.promotable");
+  private static final Flag AUTOPILOT_REPLACE_AFTER =
+      Flag.duration(
+              "autopilot-replace-after",
+              "How long a manager is down before the autopilot replaces it")
+          .byDefault("10m");
   public static final Flag EPHEMERAL =
       Flag.bool("ephemeral", "Remove this worker once it is down for --ephemeral-after");
   public static final Flag EPHEMERAL_AFTER =
@@ -196,6 +206,8 @@ public final class SwarmCommands {
     arguments.copy("restart-timeout", spec, "Dispatcher.RestartTimeout");
     arguments.copy("task-history-limit", spec, "Orchestration.TaskHistoryRetentionLimit");
     arguments.copy("auto-rebalance", spec, "Orchestration.AutoRebalance");
+    arguments.copy("autopilot", spec, "Orchestration.Autopilot");
+    arguments.copy("autopilot-replace-after", spec, "Orchestration.AutopilotReplaceAfter");
     arguments.copy("placement-strategy", spec, "Orchestration.PlacementStrategy");
     arguments.copy("snapshot-interval", spec, "Raft.SnapshotInterval");
     arguments.copy("encrypt", spec, "Tunnel.Enabled");
@@ -385,6 +397,8 @@ public final class SwarmCommands {
             SNAPSHOT_INTERVAL,
             STRATEGY,
             AUTO_REBALANCE,
+            AUTOPILOT,
+            AUTOPILOT_REPLACE_AFTER,
             ENCRYPT,
             ENCRYPT_PORT,
             Flag.string("name", "string", "The swarm's name in notifications"),
@@ -404,7 +418,7 @@ public final class SwarmCommands {
         .examples(
             "skein swarm update --task-history-limit 3 --dispatcher-heartbeat 2s",
             "skein swarm update --placement-strategy binpack",
-            "skein swarm update --auto-rebalance",
+            "skein swarm update --autopilot",
             "skein swarm update --encrypt",
             "skein swarm update --floating-address 192.168.1.50",
             "skein swarm update --log-keep-for 30d --log-forward tls://logs.example.com:6514",

@@ -103,7 +103,8 @@ public final class TaskListing {
   ///
   /// @param fields the listing's fields
   /// @param isOff whether it is a machine that has powered off, and is not replaced
-  private record Row(String name, Instant created, JsonObject fields, boolean isOff) {
+  private record Row(
+      String name, Instant created, JsonObject fields, boolean isOff, boolean isWanted) {
     static Row of(JsonElement task, JsonObject fields) {
       Instant created = HumanUnits.instant(Json.text(task, "CreatedAt"));
       boolean isOff =
@@ -111,8 +112,13 @@ public final class TaskListing {
               && Json.text(task, "DesiredState").equals("running")
               && (!Json.text(fields, "Accelerator").isEmpty()
                   || Json.flag(task, "Spec.ContainerSpec.System"));
+      boolean isWanted = List.of("ready", "running").contains(Json.text(task, "DesiredState"));
       return new Row(
-          Json.text(fields, "Name"), created == null ? Instant.EPOCH : created, fields, isOff);
+          Json.text(fields, "Name"),
+          created == null ? Instant.EPOCH : created,
+          fields,
+          isOff,
+          isWanted);
     }
   }
 
@@ -163,10 +169,15 @@ public final class TaskListing {
     return String.join(",", addresses);
   }
 
-  // By name, newest first. Not Comparator.comparing: the startup cache can't hold its lambda.
+  // By name, and then the newest first. A task that has outlived its successor comes before that.
+  // Not Comparator.comparing: the startup cache can't hold its lambda.
   private static int compare(Row a, Row b) {
     int byName = NaturalOrder.INSTANCE.compare(a.name(), b.name());
-    return byName != 0 ? byName : b.created().compareTo(a.created());
+    if (byName != 0) {
+      return byName;
+    }
+    int byWish = Boolean.compare(b.isWanted(), a.isWanted());
+    return byWish != 0 ? byWish : b.created().compareTo(a.created());
   }
 
   private static String name(JsonElement task, Map<String, String> services) {

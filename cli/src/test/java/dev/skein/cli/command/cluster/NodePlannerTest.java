@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.cli.command.cluster.NodePlanner.Plan;
 import dev.skein.cli.command.cluster.NodePlanner.Reach;
+import dev.skein.model.node.NodeLabels;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
@@ -186,7 +187,7 @@ class NodePlannerTest {
   void aThirdNodePromotesOnlyAWorkerThatWasReached() {
     var worker = node(2, false);
     assertThat(managers(plan(servers(3, 3), cluster(node(1, true), worker), 3, NOTHING))).isEmpty();
-    worker.getSpecBuilder().putLabels(ClusterFacts.PROMOTABLE, "true");
+    worker.getSpecBuilder().putLabels(NodeLabels.PROMOTABLE, "true");
     var plan = plan(servers(3, 3), cluster(node(1, true), worker), 3, NOTHING);
     assertThat(managers(plan)).containsExactly("m3");
     assertThat(plan.promoted()).containsExactly(worker.build());

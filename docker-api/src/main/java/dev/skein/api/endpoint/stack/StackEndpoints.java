@@ -78,8 +78,8 @@ public record StackEndpoints(ControlClient control) {
 
   private List<Operation<?, ?>> ofTasks() {
     return List.of(
-        stopStart("POST /skein/v1/stacks/{name}/stop", "stack.stop"),
-        stopStart("POST /skein/v1/stacks/{name}/start", "stack.start"),
+        stopStart("POST /skein/v1/stacks/{name}/stop?restart", "stack.stop"),
+        stopStart("POST /skein/v1/stacks/{name}/start?watch", "stack.start"),
         stopStart("POST /skein/v1/services/{id}/stop", "service.stop"),
         stopStart("POST /skein/v1/services/{id}/start", "service.start"),
         operation("POST /skein/v1/stacks/{name}/run", "stack.run", DEPLOY)
@@ -146,6 +146,8 @@ public record StackEndpoints(ControlClient control) {
               var asked = request.body().toBuilder().setStart(name.endsWith(".start"));
               if (name.startsWith("stack.")) {
                 asked.setStack(name(request, asked.getStack()));
+                asked.setRestart(!asked.getStart() && request.flag("restart"));
+                asked.setWatch(asked.getStart() && request.flag("watch"));
               } else {
                 asked.clearStack().clearServices().addServices(request.parameter("id"));
               }

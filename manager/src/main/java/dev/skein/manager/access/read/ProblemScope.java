@@ -42,6 +42,9 @@ record ProblemScope(ReadScope scope) {
           PROBLEM_TYPE_LAN_DOWN,
           PROBLEM_TYPE_ENCRYPTION_FAILING,
           PROBLEM_TYPE_PEERS_UNREACHED,
+          PROBLEM_TYPE_NODE_SICK,
+          PROBLEM_TYPE_NODE_COPIED,
+          PROBLEM_TYPE_MANAGER_REPLACED,
           PROBLEM_TYPE_FLOATING_ADDRESS,
           PROBLEM_TYPE_IMAGE_COPIES ->
           scope.seesAll();

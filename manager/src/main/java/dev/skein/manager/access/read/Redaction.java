@@ -56,6 +56,7 @@ public final class Redaction {
           IpamConfig subnet ip_range gateway
           LocalNodeInfo node_id node_addr cluster_id
           LogSettings forward
+          ManagerReplacement former_node_id successor_node_id
           ManagerStatus addr raft_addr raft_id
           MountSpec source target
           Move task_id service_id from_node_id to_node_id volumes
@@ -63,6 +64,7 @@ public final class Redaction {
           NetworkAttachment network_id addresses
           NetworkAttachmentConfig target aliases ipv4_address ipv6_address
           NetworkSpec driver
+          NodeChecks silent_peers lossy_peers
           NodeDescription hostname data_path_addr
           NodeFloating address
           NodeStatus addr
@@ -90,7 +92,7 @@ public final class Redaction {
           StackRevision definition_id removals failed_task_id user
           StackRevert job_ids
           StackServiceStatus name
-          Task service_id node_id moved_from migration_id
+          Task service_id node_id moved_from migration_id standby_for
           TaskSpec runtime
           Token user_id user parent_id
           Ulimit name
@@ -120,7 +122,9 @@ public final class Redaction {
           ContainerAttachment refusal
           ImageHolder error
           LocalNodeInfo error
+          ManagerReplacement error
           Node manager_problem
+          NodeCondition message
           NodeFloating refusal
           NodeStatus message
           Problem text cause repair

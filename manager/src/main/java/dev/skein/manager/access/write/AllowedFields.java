@@ -64,7 +64,7 @@ final class AllowedFields {
           Route host path target_port strip_prefix tls certificate_secret allow_http h2c sticky_cookie
           Route max_body_bytes max_rate response_timeout idle_timeout allow basic_auth_secret
           Route access_log from_label redirect request_headers response_headers hsts cors
-          Route maintenance forward_auth https compress
+          Route maintenance forward_auth https compress prefer_local
           RouteForwardAuth address headers sign_in
           RouteHeader name value
           RouteMaintenance page_secret allow on

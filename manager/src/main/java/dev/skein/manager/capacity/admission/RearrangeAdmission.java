@@ -116,7 +116,7 @@ public final class RearrangeAdmission {
     }
     var cluster = ObjectLookup.cluster(state);
     changes.add(ChangeSets.update(cluster.toBuilder().setRearrangement(begun).build()));
-    return new AdmissionResult(cluster.getId(), changes, List.of());
+    return new AdmissionResult(begun.getId(), changes, List.of());
   }
 
   private static AdmissionResult stopped(Cluster cluster, Instant now) throws Rejection {

@@ -9,6 +9,7 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.SharedNamespaces;
@@ -106,11 +107,12 @@ public final class MovableTasks {
         .setMovedFrom(task.getId());
   }
 
-  /// The nodes that are ready and active.
+  /// The nodes that are ready, active and not sick.
   public static List<Node> usableNodes(ClusterState state) {
     return state.nodes().values().stream()
         .filter(NodeStates::isReady)
         .filter(NodeStates::isActive)
+        .filter(node -> !NodeConditions.isSick(node))
         .toList();
   }
 

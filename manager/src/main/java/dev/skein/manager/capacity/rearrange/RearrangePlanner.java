@@ -1,16 +1,19 @@
 package dev.skein.manager.capacity.rearrange;
 
 import dev.skein.common.time.Times;
+import dev.skein.manager.node.state.Autopilot;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RearrangementPurpose;
 import dev.skein.proto.v1.RearrangementState;
 import dev.skein.proto.v1.Task;
@@ -57,11 +60,16 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
     if (cluster != null && Rearrangements.isMoving(cluster)) {
       round.goOn(cluster);
     } else if (cluster != null
-        && cluster.getSpec().getOrchestration().getAutoRebalance()
+        && (cluster.getSpec().getOrchestration().getAutoRebalance() || Autopilot.isAtWork(state))
         && (dirty.cluster() || !dirty.nodes().isEmpty())) {
       round.beginWhereNodesCame(cluster);
     }
     return round.plan.build();
+  }
+
+  /// When replicas may be moved to a ready node.
+  static Instant settledAt(Node node, Instant now) {
+    return new RecordedWait(Times.instant(node.getStatus().getSince()), SETTLED_AFTER).end(now);
   }
 
   private final class Round {

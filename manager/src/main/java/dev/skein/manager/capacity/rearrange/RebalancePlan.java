@@ -55,6 +55,13 @@ public final class RebalancePlan {
     return List.copyOf(plan.moves);
   }
 
+  /// Plans only the moves that spread a service better.
+  static List<Move> ofSpreads(ClusterState state) {
+    var plan = new RebalancePlan(state, false);
+    state.services().values().forEach(plan::spread);
+    return List.copyOf(plan.moves);
+  }
+
   private void spread(Service service) {
     var placement = service.getSpec().getTaskTemplate().getPlacement();
     if (!MovableTasks.isMovable(service)

@@ -9,6 +9,7 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_TWO_MANAGERS;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.node.state.Autopilot;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.model.node.NodeStates;
@@ -33,7 +34,8 @@ public final class QuorumProblems {
               .formatted(answering, managers.size());
       var repair =
           "Bring back %s before you restart another; see \"skein node ls\"."
-              .formatted(names(silent));
+                  .formatted(names(silent))
+              + Autopilot.advice(seen.state());
       var first = silent.getFirst();
       var type =
           NodeStates.isDown(first) ? PROBLEM_TYPE_NODE_DOWN : PROBLEM_TYPE_MANAGER_UNREACHABLE;

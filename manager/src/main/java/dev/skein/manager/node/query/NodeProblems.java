@@ -79,6 +79,14 @@ public final class NodeProblems {
       var cause = "Node %s is not a manager yet: %s.".formatted(name, node.getManagerProblem());
       found.add(problem(PROBLEM_TYPE_PROMOTION_STUCK, name, cause, DOCTOR));
     }
+    var copy = node.getStatus().getCopyAddr();
+    if (!copy.isEmpty()) {
+      var cause =
+          "The daemon at %s has a copy of the files of node %s, and is refused."
+              .formatted(copy, name);
+      var repair = "Run \"skein swarm leave --force\" at %s, and join it anew.".formatted(copy);
+      found.add(problem(ProblemType.PROBLEM_TYPE_NODE_COPIED, name, cause, repair));
+    }
     var report = seen.stats().get(node.getId());
     var memory = node.getDescription().getResources().getMemoryBytes();
     if (report != null

@@ -115,6 +115,7 @@ final class ChangeMerge {
     if (!before.getNodeId().equals(after.getNodeId())
         || !before.getStartAfter().equals(after.getStartAfter())
         || !before.getStandbyFor().equals(after.getStandbyFor())
+        || TaskStates.isBefore(after.getDesiredState(), before.getDesiredState())
         || before.getVolumesMoved() != after.getVolumesMoved()
         || before.getAttachmentsCount() != after.getAttachmentsCount()
         || !before.getGenericResourcesList().equals(after.getGenericResourcesList())) {

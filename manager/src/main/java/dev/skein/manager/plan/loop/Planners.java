@@ -1,9 +1,13 @@
 package dev.skein.manager.plan.loop;
 
+import dev.skein.manager.capacity.rearrange.AutopilotSpreadPlanner;
 import dev.skein.manager.capacity.rearrange.RearrangePlanner;
+import dev.skein.manager.capacity.rearrange.SickNodePlanner;
 import dev.skein.manager.floating.plan.FloatingJobPlanner;
 import dev.skein.manager.floating.plan.FloatingPlanner;
 import dev.skein.manager.image.plan.ImagePlanner;
+import dev.skein.manager.node.plan.ManagerReplacementPlanner;
+import dev.skein.manager.node.plan.NodeConditionPlanner;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.allocate.AddressPlanner;
@@ -22,6 +26,7 @@ import dev.skein.manager.service.restart.RestartPlanner;
 import dev.skein.manager.service.restart.SharedNamespacePlanner;
 import dev.skein.manager.service.update.UpdatePlanner;
 import dev.skein.manager.stack.StackPlanner;
+import dev.skein.manager.stack.StopStartPlanner;
 import dev.skein.manager.tunnel.plan.TunnelPlanner;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
 import dev.skein.manager.volume.plan.VolumeBackupPlanner;
@@ -47,6 +52,8 @@ public final class Planners {
             (service, node) -> NodeRequirements.of(service).constraintsHold(node));
     return List.of(
         new FeatureLevelPlanner(FeatureLevels.PROGRAM),
+        new NodeConditionPlanner(),
+        new ManagerReplacementPlanner(),
         new LostTaskPlanner(),
         new VolumeJobPlanner(tasks, claims),
         claims,
@@ -58,13 +65,16 @@ public final class Planners {
         new FloatingJobPlanner(),
         new PortPlanner(),
         new AddressPlanner(),
+        new StopStartPlanner(),
         new CronJobPlanner(),
         new ReconcilePlanner(tasks),
         new RearrangePlanner(tasks, ids),
+        new AutopilotSpreadPlanner(ids),
         new RestartPlanner(tasks),
         new DrainMovePlanner(ids),
         new EvictPlanner(tasks),
         new UpdatePlanner(tasks),
+        new SickNodePlanner(tasks),
         new SharedNamespacePlanner(tasks),
         new SchedulePlanner(),
         new VolumeBackupPlanner(ids),

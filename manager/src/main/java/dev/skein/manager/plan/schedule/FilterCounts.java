@@ -17,6 +17,10 @@ final class FilterCounts {
     this.runtime = runtime;
   }
 
+  boolean has(NodeFilter filter) {
+    return counts.containsKey(filter);
+  }
+
   void add(NodeFilter refusal) {
     counts.merge(refusal, 1, Integer::sum);
   }

@@ -1,12 +1,15 @@
 package dev.skein.manager.plan.schedule;
 
+import dev.skein.manager.node.state.SickNodes;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Resources;
+import dev.skein.state.ClusterState;
 import dev.skein.state.PersistentMap;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// All nodes in one order that all services share: by their use alone. Little changes from one
 /// service to the next, so that sorting again takes one pass. A cache: the order does not depend on
@@ -15,12 +18,23 @@ final class NodeRankingCache {
   private final PersistentMap<Node> nodes;
   private final List<RankedNode> candidates = new ArrayList<>();
   private final Map<List<String>, List<List<String>>> places = new HashMap<>();
+  private @Nullable Boolean shunsSick;
 
   NodeRankingCache(PersistentMap<Node> nodes, ClusterOccupancy occupancy) {
     this.nodes = nodes;
     for (var node : nodes.values()) {
       candidates.add(new RankedNode(node, occupancy.of(node.getId()), candidates.size()));
     }
+  }
+
+  /// Whether tasks avoid the sick nodes.
+  ///
+  /// @param state has these nodes
+  boolean shunsSick(ClusterState state) {
+    if (shunsSick == null) {
+      shunsSick = !SickNodes.areMost(state);
+    }
+    return shunsSick;
   }
 
   boolean isOf(PersistentMap<Node> others) {

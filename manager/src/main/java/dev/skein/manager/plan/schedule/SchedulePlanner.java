@@ -33,6 +33,7 @@ import dev.skein.state.SpecRevisions;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
@@ -47,6 +48,8 @@ import org.jspecify.annotations.Nullable;
 /// [SpreadTree] examines each node at most once for all of them, and most nodes not at all. When no
 /// node is left, the first task that still waits gets a status with the number of nodes that each
 /// filter refused. It holds for the others too (see [WaitReasons]), which cost nothing.
+///
+/// A sick node gets a task only if no healthy node can take it.
 ///
 /// A round places a bounded number of tasks, shared among the revisions, and leaves the rest to the
 /// next.
@@ -381,14 +384,23 @@ public final class SchedulePlanner implements Planner {
       }
       var unheld = affinity.choice(first, occupancy);
       var shared = holds.narrowed(unheld, mayUse);
-      var nodes = new SpreadTree(group, state, occupancy, order, shared, now);
+      var leaving = leaving(first);
+      var nodes =
+          new SpreadTree(
+              group, state, occupancy, order, shared, leaving, order.shunsSick(state), now);
       // The first task of sharers decides where the others go.
       var limit = shared == null || shared.isSettled() ? share : Math.min(share, 1);
       var next = first;
       for (var placed = 0; placed < limit; placed++) {
         var task = next;
         // When a node may run a global service, the reconciler creates another task there.
-        if (Slot.of(task).isNowhere() || !nodes.place(node -> assign(task, node))) {
+        var isPlaced = !Slot.of(task).isNowhere() && nodes.place(node -> assign(task, node));
+        if (!isPlaced && nodes.hasShunned() && !nodes.refusals().has(NodeFilter.STARTING)) {
+          // A task on a sick node may still work, and one without a node can't.
+          nodes = new SpreadTree(group, state, occupancy, order, shared, leaving, false, now);
+          isPlaced = nodes.place(node -> assign(task, node));
+        }
+        if (!isPlaced) {
           var outcome = FilterCounts.NO_NODE;
           if (shared != null) {
             waitingSharers.add(group);
@@ -411,6 +423,26 @@ public final class SchedulePlanner implements Planner {
         }
       }
       plan.goOn(Slot.of(next));
+    }
+
+    /// Counts the service's tasks that are being replaced start-first, by node. Costs nothing
+    /// unless the task is such a replacement.
+    private Map<String, Integer> leaving(Task task) {
+      if (SlotHistory.of(state, Slot.of(task)).filling().size() < 2) {
+        return Map.of();
+      }
+      var slots = new HashMap<Slot, List<Task>>();
+      for (var each : state.tasksOfService(task.getServiceId())) {
+        if (TaskStates.isLive(each)) {
+          slots.computeIfAbsent(Slot.of(each), _ -> new ArrayList<>(2)).add(each);
+        }
+      }
+      var leaving = new HashMap<String, Integer>();
+      slots.values().stream()
+          .filter(filling -> filling.size() > 1)
+          .map(filling -> SlotHistory.of(filling).tasks().getFirst())
+          .forEach(old -> leaving.merge(old.getNodeId(), 1, Integer::sum));
+      return leaving;
     }
 
     /// Whether a start-first replacement that found no node would fit in the old task's place.

@@ -1,11 +1,13 @@
 package dev.skein.manager.plan.schedule;
 
+import dev.skein.model.node.NodeConditions;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PlacementStrategy;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -19,6 +21,8 @@ import org.jspecify.annotations.Nullable;
 /// [NodeRankingCache]. So nodes are examined in that order, and only while the next one could beat
 /// the best one found: usually about one node for each task. A node without room is dropped, so
 /// each is refused only once.
+///
+/// A task that is being replaced does not count, so that a start-first update keeps the spread.
 final class SpreadTree {
   private final NodeReservations.Group group;
   private final NodeRequirements requirements;
@@ -30,7 +34,10 @@ final class SpreadTree {
   private final FilterCounts refusals;
   private final Branch root = new Branch();
   private final List<RankedNode> nodes;
+  private final Map<String, Integer> leaving;
+  private final boolean shunsSick;
   private int examined;
+  private boolean hasShunned;
 
   /// The nodes that share the values of the outer labels.
   private static final class Branch {
@@ -46,13 +53,19 @@ final class SpreadTree {
     boolean isFull;
   }
 
+  /// @param leaving the numbers of the service's tasks that have a successor, by node
+  /// @param shunsSick whether sick nodes are left out
   SpreadTree(
       NodeReservations.Group group,
       ClusterState state,
       ClusterOccupancy occupancy,
       NodeRankingCache order,
       SharedVolumeAffinity.@Nullable Choice shared,
+      Map<String, Integer> leaving,
+      boolean shunsSick,
       Instant now) {
+    this.leaving = leaving;
+    this.shunsSick = shunsSick;
     this.shared = shared;
     this.group = group;
     this.requirements = occupancy.requirementsOf(group, state);
@@ -66,10 +79,10 @@ final class SpreadTree {
     this.nodes = order.sortedFor(requirements.reservations(), packs);
     if (!labels.isEmpty()) {
       order.places(labels).forEach(values -> branch(values, 0));
-      for (var copies : occupancy.copiesOf(group.serviceId()).entrySet()) {
-        var node = state.node(copies.getKey());
+      for (var id : occupancy.copiesOf(group.serviceId()).keySet()) {
+        var node = state.node(id);
         if (node != null && requirements.refusalOf(node) == null) {
-          branch(SpreadLabels.values(node, labels), copies.getValue());
+          branch(SpreadLabels.values(node, labels), staying(node));
         }
       }
     }
@@ -142,7 +155,9 @@ final class SpreadTree {
     if (refusal == null && shared != null && shared.excludes(next.node)) {
       refusal = NodeFilter.SHARED_VOLUME;
     }
-    if (refusal == null) {
+    if (refusal == null && shunsSick && NodeConditions.isSick(next.node)) {
+      hasShunned = true;
+    } else if (refusal == null) {
       branch(SpreadLabels.values(next.node, labels), 0).candidates.add(ranked(next));
     } else {
       refusals.add(refusal);
@@ -154,8 +169,18 @@ final class SpreadTree {
         requirements.reservations(),
         packs,
         candidate.use.failuresOf(group, now),
-        occupancy.copiesOn(candidate.node.getId(), group.serviceId()));
+        staying(candidate.node));
     return candidate;
+  }
+
+  private int staying(Node node) {
+    var copies = occupancy.copiesOn(node.getId(), group.serviceId());
+    return Math.max(0, copies - leaving.getOrDefault(node.getId(), 0));
+  }
+
+  /// Whether a node was left out only because it is sick.
+  boolean hasShunned() {
+    return hasShunned;
   }
 
   /// The refusals of all unsuitable nodes, and of those that were found to have no room.

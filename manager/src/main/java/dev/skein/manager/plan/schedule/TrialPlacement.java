@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.schedule;
 
+import dev.skein.model.node.NodeConditions;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
@@ -41,6 +42,7 @@ public final class TrialPlacement {
   public boolean mayTake(Node node, Task task) {
     var revisions = revisions(task.getServiceId());
     return revisions != null
+        && !NodeConditions.isSick(node)
         && revisions.requirementsOf(task).refusalOf(node) == null
         && refusalOf(node, List.of(task)) == null;
   }

@@ -57,6 +57,9 @@ public final class ProblemRecords {
           PROBLEM_TYPE_LAN_DOWN,
           PROBLEM_TYPE_ENCRYPTION_FAILING,
           PROBLEM_TYPE_PEERS_UNREACHED,
+          PROBLEM_TYPE_NODE_SICK,
+          PROBLEM_TYPE_MANAGER_REPLACED,
+          PROBLEM_TYPE_SPREAD_LOST,
           PROBLEM_TYPE_REPLICAS_FAILING,
           PROBLEM_TYPE_UPDATE_FAILED,
           PROBLEM_TYPE_DEPLOYMENT_FAILED,
@@ -76,7 +79,8 @@ public final class ProblemRecords {
   /// Returns the change that stores the lasting problems, or null if no write is due. A new text or
   /// condition alone causes no write.
   public static @Nullable Change change(ClusterState state, List<Problem> problems, Instant now) {
-    if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
+    var level = FeatureLevels.level(state.cluster());
+    if (level < Feature.FEATURE_PROJECTS_VALUE) {
       return null;
     }
     var lasting = new ArrayList<Problem>();
@@ -88,7 +92,8 @@ public final class ProblemRecords {
             .map(Problem::getCausedBy)
             .collect(Collectors.toSet());
     for (var problem : problems) {
-      if (hasLasted(problem, now) || causes.contains(problem.getId())) {
+      var isKnown = FeatureLevels.needs(problem.getType().getValueDescriptor()) <= level;
+      if (isKnown && (hasLasted(problem, now) || causes.contains(problem.getId()))) {
         bytes += problem.getSerializedSize();
         if (bytes <= BYTES_MAX) {
           lasting.add(problem.toBuilder().clearMutedUntil().build());

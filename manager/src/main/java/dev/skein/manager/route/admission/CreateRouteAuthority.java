@@ -15,6 +15,11 @@ import java.util.List;
 /// ask for the root first.
 public record CreateRouteAuthority(Instant now) implements Mutation.ForDeployers {
   @Override
+  public boolean concludes() {
+    return false;
+  }
+
+  @Override
   public AdmissionResult decide(ClusterState state) throws Rejection {
     var cluster = ObjectLookup.cluster(state);
     if (cluster.hasRouteAuthority()) {

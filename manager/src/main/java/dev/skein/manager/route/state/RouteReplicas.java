@@ -179,7 +179,10 @@ public record RouteReplicas(ClusterState state, Service service, List<Task> task
     if (isOnLoopback(probe)) {
       return listen + "." + logs;
     }
-    if (probe.getListeningCount() != 1 || route.getFromLabel() || Routes.hasNewerOptions(route)) {
+    if (probe.getListeningCount() != 1
+        || route.getFromLabel()
+        || Routes.hasNewerOptions(route)
+        || route.getPreferLocal()) {
       return listen + ", or change the route's port." + logs;
     }
     // The command replaces the route, so it must repeat options such as a password. The newer

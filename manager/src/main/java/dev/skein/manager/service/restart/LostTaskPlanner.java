@@ -1,33 +1,55 @@
 package dev.skein.manager.service.restart;
 
 import dev.skein.common.time.Times;
+import dev.skein.manager.node.state.SickNodes;
+import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.RecordedWait;
+import dev.skein.manager.plan.schedule.Replicas;
 import dev.skein.manager.plan.schedule.RequirementsCache;
+import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeConditions;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.HealthState;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 
-/// Lets a lost task go on if its node returns while its successor still waits for a node.
+/// Lets a lost task go on if its node returns before its successor has proven itself.
 ///
 /// Until then the task stands by: it is desired to shut down, so the slot has only its successor,
-/// but its node is not told. One commit then either removes the successor and wants the task again,
-/// or ends the standby, which the node learns. This planner runs before the scheduler, which would
-/// give the successor the node that has returned.
+/// but its node is not told. If the node returns, the task is wanted again at once. A successor
+/// without a node is removed. Any other successor goes on for a moment, in which the node can
+/// report that the task has died, and is then stopped. It replaces the task only if that has to
+/// leave its node anyway.
+///
+/// A replica that [owns something][Replicas#areInterchangeable] stands by only while its successor
+/// has no node. This planner runs before the scheduler, which would give the successor the node
+/// that has returned.
 public final class LostTaskPlanner implements Planner {
+  /// A successor has proven itself when it has run for this long. Without a health check, a task is
+  /// RUNNING before it can serve. With one, the lost task still has the better place and warm
+  /// caches.
+  public static final Duration YOUTH = Duration.ofSeconds(15);
+
+  /// The time for the reports of a node that has returned.
+  static final Duration REPORTS = Duration.ofSeconds(2);
 
   /// Shuts a lost task down. A task that has started stands by, if all managers can store that.
   static void giveUp(ClusterState state, Task lost, Task successor, Plan.Builder plan) {
@@ -46,33 +68,120 @@ public final class LostTaskPlanner implements Planner {
 
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
-    var plan = Plan.builder();
+    var round = new Round(state, now, Plan.builder());
     var histories = dirty.histories(state);
     for (var slot : dirty.slots()) {
       var history = histories.of(slot);
+      var hasReturned = false;
       for (var task : history.tasks()) {
         if (TaskStates.standsBy(task) && slot.isIterationOf(task)) {
-          decide(state, task, history.filling(), plan);
+          // Only one of several lost tasks may go on.
+          hasReturned |= round.lookAtLost(task, hasReturned ? List.of() : history.filling());
+        } else if (TaskStates.hasReturned(task)) {
+          round.lookAtReturned(task, history.filling().getLast());
         }
       }
     }
-    return plan.build();
+    return round.plan().build();
   }
 
-  private static void decide(ClusterState state, Task task, List<Task> filling, Plan.Builder plan) {
-    var isAwaited =
-        filling.size() == 1
-            && filling.getFirst().getId().equals(task.getStandbyFor())
-            && SlotHistory.wasNeverAssigned(filling.getFirst());
-    if (isAwaited && SlotHistory.isLost(task, state)) {
-      return;
+  private record Round(ClusterState state, Instant now, Plan.Builder plan) {
+    /// Returns whether the task is wanted again.
+    boolean lookAtLost(Task task, List<Task> filling) {
+      var successor = filling.size() == 1 ? filling.getFirst() : null;
+      if (successor == null || !mayOutdo(task, successor)) {
+        plan.update(task.toBuilder().clearStandbyFor().build());
+        return false;
+      }
+      if (SlotHistory.isLost(task, state)) {
+        if (TaskStates.isRunning(successor)) {
+          plan.wake(new DirtyKey.OfSlot(Slot.of(task)), provenAt(successor));
+        }
+        return false;
+      }
+      var decided = task.toBuilder().clearStandbyFor();
+      var goesOn = mayGoOn(state, task, successor);
+      if (goesOn) {
+        decided.setDesiredState(TaskState.TASK_STATE_RUNNING);
+        if (SlotHistory.wasNeverAssigned(successor) && isMereCopy(task, successor)) {
+          plan.remove(successor);
+        } else {
+          decided.setStandbyFor(successor.getId());
+        }
+      }
+      plan.update(decided.build());
+      return goesOn;
     }
-    var decided = task.toBuilder().clearStandbyFor();
-    if (isAwaited && mayGoOn(state, task, filling.getFirst())) {
-      plan.remove(filling.getFirst());
-      decided.setDesiredState(TaskState.TASK_STATE_RUNNING);
+
+    /// Whether the task would be of more use than its successor, if its node were back.
+    private boolean mayOutdo(Task task, Task successor) {
+      var isItsOwn = successor.getId().equals(task.getStandbyFor());
+      if (isItsOwn && isMereCopy(task, successor) && SlotHistory.wasNeverAssigned(successor)) {
+        return true;
+      }
+      var service = state.service(task.getServiceId());
+      return service != null
+          && Replicas.areInterchangeable(state, service)
+          && TaskStates.isRunning(task)
+          // An update that began meanwhile would have stopped the task.
+          && (isItsOwn || isMereCopy(task, successor))
+          && !ServiceStates.hasCompleted(service, successor)
+          && (!TaskStates.isRunning(successor)
+              || (isMereCopy(task, successor) && now.isBefore(provenAt(successor))));
     }
-    plan.update(decided.build());
+
+    /// Whether the successor exists only because the task was lost.
+    private static boolean isMereCopy(Task task, Task successor) {
+      return successor.getSpecVersion() == task.getSpecVersion()
+          && successor.getMovedFrom().isEmpty();
+    }
+
+    private Instant provenAt(Task running) {
+      return new RecordedWait(Times.instant(running.getRunningSince()), YOUTH).end(now);
+    }
+
+    /// Picks the survivor. The restart planner gives up a task that has ended or is lost again.
+    void lookAtReturned(Task task, Task successor) {
+      var node = state.node(task.getNodeId());
+      var service = state.service(task.getServiceId());
+      if (!successor.getId().equals(task.getStandbyFor()) || !isMereCopy(task, successor)) {
+        plan.update(task.toBuilder().clearStandbyFor().build());
+        return;
+      }
+      if (node == null || service == null || !DisruptionBudget.isAvailable(task, state)) {
+        return;
+      }
+      var mustLeave = new RequirementsCache(service).evicts(task, node) || isUnsteady(node);
+      var isHopeless =
+          TaskStates.isTerminal(successor.getStatus().getState())
+              || SlotHistory.isLost(successor, state);
+      if (mustLeave && !isHopeless) {
+        if (TaskStates.isRunning(successor)) {
+          var health = successor.getStatus().getHealth().getStatus();
+          stopAt(task, health == HealthState.HEALTH_STATE_HEALTHY ? now : provenAt(successor));
+        }
+      } else if (stopAt(successor, isHopeless ? now : reportedAt(node))) {
+        plan.update(task.toBuilder().clearStandbyFor().build());
+      }
+    }
+
+    private boolean isUnsteady(Node node) {
+      return NodeConditions.isSick(node) && !SickNodes.areMost(state);
+    }
+
+    private Instant reportedAt(Node node) {
+      return new RecordedWait(Times.instant(node.getStatus().getSince()), REPORTS).end(now);
+    }
+
+    /// Returns whether the time has come.
+    private boolean stopAt(Task task, Instant due) {
+      if (now.isBefore(due)) {
+        plan.wake(new DirtyKey.OfSlot(Slot.of(task)), due);
+        return false;
+      }
+      plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+      return true;
+    }
   }
 
   /// Whether the task's node still has the valid copy of its volumes and of its guest.
@@ -90,6 +199,7 @@ public final class LostTaskPlanner implements Planner {
         && state.objects(Kinds.VOLUME_JOB).values().stream()
             .filter(job -> !StandbySettings.isStandby(job))
             .filter(job -> job.getType() != VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT)
+            .filter(job -> job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP)
             .filter(job -> !VolumeJobs.isFinished(job) || mayHaveMovedDataSince(job, successor))
             .noneMatch(
                 job ->

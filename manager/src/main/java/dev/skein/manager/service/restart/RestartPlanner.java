@@ -130,10 +130,11 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
       if (service.staysFor(task, successor, state)) {
         return;
       }
-      var replaced = TaskStates.isRunning(successor);
-      var ended = TaskStates.isTerminal(task.getStatus().getState());
-      if (replaced || ended || SlotHistory.isLost(task, state)) {
+      var replaced = TaskStates.isRunning(successor) && !TaskStates.hasReturned(task);
+      if (replaced || TaskStates.isTerminal(task.getStatus().getState())) {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+      } else if (SlotHistory.isLost(task, state)) {
+        LostTaskPlanner.giveUp(state, task, successor, plan);
       }
     }
 

@@ -2,15 +2,20 @@ package dev.skein.manager.service.update;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.plan.RecordedWait;
+import dev.skein.manager.plan.schedule.Replicas;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.node.NodeConditions;
+import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
@@ -215,8 +220,23 @@ final class RolloutProgress {
     return failed;
   }
 
+  private boolean isRetriedElsewhere(Task task) {
+    var policy = service.of(task).getTask().getRestartPolicy();
+    return Replicas.areInterchangeable(state, service.service())
+        && Defaults.restartCondition(policy) != RestartCondition.RESTART_CONDITION_NONE;
+  }
+
   private boolean endedEarly(Task task, Rollout rollout, Instant since) {
     if (!TaskStates.hasFailed(task) && !JobRuns.isComplete(task)) {
+      return false;
+    }
+    var node = state.node(task.getNodeId());
+    var isNodesFault =
+        task.getStatus().getErrCode() == TaskCode.TASK_CODE_BAD_DISK
+            || (node != null && NodeConditions.failsStarts(node));
+    // The first restart may be placed before the node has reported its condition.
+    if (isNodesFault && task.getRestartStreak() <= 1 && isRetriedElsewhere(task)) {
+      // The slot's next task shows whether the revision works.
       return false;
     }
     var policy = service.of(task).getTask().getRestartPolicy();

@@ -309,7 +309,7 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
       var filling = history.filling();
       var kept =
           rollout.isStartFirst()
-              ? filling.stream().filter(TaskStates::isRunning).toList()
+              ? filling.stream().filter(TaskStates::isRunning).limit(1).toList()
               : List.<Task>of();
       for (var task : filling) {
         if (!kept.contains(task)) {

@@ -117,6 +117,10 @@ public final class DispatcherCore {
     if (problem != null) {
       return refuse(session, Status.Code.INVALID_ARGUMENT, problem, now);
     }
+    var copy = heartbeats.refusalOfCopy(node, hello.getAddr(), now);
+    if (copy != null) {
+      return refuse(session, Status.Code.ALREADY_EXISTS, copy, now);
+    }
     if (!heartbeats.admits(nodeId, now)) {
       var reason =
           "the node has opened %d sessions in a row: wait %s for the next"
@@ -179,6 +183,7 @@ public final class DispatcherCore {
       return List.of();
     }
     heartbeats.heard(from.nodeId, now);
+    heartbeats.lookForCopy(state.node(from.nodeId), now);
     try {
       handle(from, message, now);
     } catch (StatusException refused) {

@@ -60,6 +60,7 @@ final class HeartbeatMonitor {
   private final PriorityQueue<Deadline> deadlines =
       new PriorityQueue<>(Comparator.comparing(Deadline::at));
   private final NodeWriteBatcher writes = new NodeWriteBatcher();
+  private final NodeCopies copies = new NodeCopies();
   private final BiConsumer<String, String> warn;
   private final Consumer<String> probe;
   private Instant returnsEndBy;
@@ -86,6 +87,8 @@ final class HeartbeatMonitor {
     private @Nullable Instant queuedAt;
     private @Nullable NodeDescription description;
     private @Nullable String addr;
+    private @Nullable String copyAddr;
+    private @Nullable Instant heardAt;
     private String seenAddr = "";
     // End of the quota used up by opened sessions, a heartbeat period each.
     private Instant sharedUntil = Instant.MIN;
@@ -164,6 +167,7 @@ final class HeartbeatMonitor {
   void forget(String nodeId) {
     entries.remove(nodeId);
     writes.forget(nodeId);
+    copies.forget(nodeId);
   }
 
   /// Whether a node may open a session now; an admitted session is counted. Each session costs the
@@ -183,6 +187,7 @@ final class HeartbeatMonitor {
     var entry = entries.computeIfAbsent(nodeId, ignored -> new Entry());
     returningUntil = Collections.min(List.of(now.plus(timing.lull()), returnsEndBy));
     entry.addr = addr;
+    entry.heardAt = now;
     entry.seenAddr = NumericAddress.parse(source).equals(NumericAddress.parse(addr)) ? "" : source;
     entry.unknownAt = null;
     entry.shuttingDown = false;
@@ -196,7 +201,26 @@ final class HeartbeatMonitor {
     var entry = entries.get(nodeId);
     if (entry != null && entry.state == NodeState.NODE_STATE_READY) {
       entry.deadline = now.plus(timing.silent());
+      entry.heardAt = now;
       entry.postponed = 0;
+    }
+  }
+
+  /// Returns why a hello from this address comes from [a copy][NodeCopies] of the node, or null.
+  @Nullable String refusalOfCopy(Node node, String addr, Instant now) {
+    var entry = entries.get(node.getId());
+    var heardAt = entry != null && entry.state == NodeState.NODE_STATE_READY ? entry.heardAt : null;
+    return copies.refusal(node, addr, heardAt, timing.period(), now);
+  }
+
+  /// Notes the beginning and the end of a copy of a node that has just been heard.
+  void lookForCopy(@Nullable Node node, Instant now) {
+    var entry = node == null || !copies.concerns(node) ? null : entries.get(node.getId());
+    if (node != null && entry != null && featureLevel >= Feature.FEATURE_MEANINGS_VALUE) {
+      entry.copyAddr = copies.address(node, entry.heardAt, timing.period(), now);
+      if (!entry.copyAddr.equals(node.getStatus().getCopyAddr())) {
+        writes.mark(node.getId());
+      }
     }
   }
 
@@ -481,6 +505,16 @@ final class HeartbeatMonitor {
           || status.getShuttingDown() != next.getShuttingDown()) {
         next.setSince(Times.timestamp(now));
       }
+      if (NodeStates.isDown(node)
+          && !NodeStates.wasShutDown(node)
+          && next.getState() != NodeState.NODE_STATE_DOWN
+          && featureLevel >= Feature.FEATURE_MEANINGS_VALUE) {
+        var earlier = status.getReturnsList();
+        var from = Math.max(0, earlier.size() + 1 - NodeStates.RETURNS_KEPT);
+        next.clearReturns()
+            .addAllReturns(earlier.subList(from, earlier.size()))
+            .addReturns(Times.timestamp(now));
+      }
       status = next.build();
     }
     var addr = entry.addr;
@@ -489,6 +523,9 @@ final class HeartbeatMonitor {
     }
     if (addr != null && featureLevel >= Feature.FEATURE_PROJECTS_VALUE) {
       status = status.toBuilder().setSeenAddr(entry.seenAddr).build();
+    }
+    if (entry.copyAddr != null) {
+      status = status.toBuilder().setCopyAddr(entry.copyAddr).build();
     }
     var description = entry.description;
     var wanted = node.toBuilder().setStatus(status);

@@ -8,6 +8,7 @@ import dev.skein.manager.vm.session.VmReportSanitizer;
 import dev.skein.manager.volume.session.VolumeReportSanitizer;
 import dev.skein.model.code.MessageCodes;
 import dev.skein.model.network.Lans;
+import dev.skein.model.node.NodeConditions;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.ContainerNetwork;
 import dev.skein.proto.v1.ContainerStatus;
@@ -18,9 +19,12 @@ import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NamedGenericResource;
+import dev.skein.proto.v1.NodeAilment;
 import dev.skein.proto.v1.NodeBoot;
+import dev.skein.proto.v1.NodeChecks;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeInterface;
+import dev.skein.proto.v1.NodePart;
 import dev.skein.proto.v1.NodeTunnel;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.PortConfig;
@@ -123,8 +127,40 @@ record NodeReportSanitizer(ReportSanitizer intake) {
           .setHeld(floating.getHeld())
           .setRefusal(intake.line("reason", floating.getRefusal(), ReportSanitizer.WORD_CHARS));
     }
+    if (told.hasChecks()) {
+      taken.setChecks(checks(told.getChecks()));
+    }
     networks(told, taken);
     return taken.build();
+  }
+
+  /// A node may judge only its own disk and runtime.
+  private NodeChecks checks(NodeChecks told) {
+    var taken =
+        NodeChecks.newBuilder()
+            .addAllSilentPeers(addresses(told.getSilentPeersList()))
+            .addAllLossyPeers(addresses(told.getLossyPeersList()));
+    for (var part : List.of(NodePart.NODE_PART_DISK, NodePart.NODE_PART_RUNTIME)) {
+      told.getConditionsList().stream()
+          .filter(each -> each.getType() == part && each.getReason() != NodeAilment.UNRECOGNIZED)
+          .findFirst()
+          .map(
+              each ->
+                  NodeConditions.of(
+                      part,
+                      each.getReason(),
+                      intake.line("condition", each.getMessage(), ReportSanitizer.WORD_CHARS)))
+          .ifPresent(taken::addConditions);
+    }
+    return taken.build();
+  }
+
+  private static List<String> addresses(List<String> told) {
+    return told.stream()
+        .filter(each -> NumericAddress.parse(each).isPresent())
+        .distinct()
+        .limit(PEERS)
+        .toList();
   }
 
   private NodeTunnel tunnel(NodeTunnel told) {

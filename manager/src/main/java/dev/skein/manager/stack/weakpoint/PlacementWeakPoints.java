@@ -206,7 +206,7 @@ final class PlacementWeakPoints {
     var strategy = Defaults.placementStrategy(service.task.getPlacement(), service.state.cluster());
     return strategy == PlacementStrategy.PLACEMENT_STRATEGY_BINPACK
         ? "Set x-skein.placement_strategy to spread, and then run %s.".formatted(command)
-        : "Run %s. After \"skein swarm update --auto-rebalance\", the cluster does so by itself."
+        : "Run %s. After \"skein swarm update --autopilot\", the cluster does so by itself."
             .formatted(command);
   }
 }

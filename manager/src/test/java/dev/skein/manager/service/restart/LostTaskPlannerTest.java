@@ -2,20 +2,27 @@ package dev.skein.manager.service.restart;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ManagerStatus;
+import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
+import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 class LostTaskPlannerTest {
   private final World world = new World();
@@ -26,7 +33,7 @@ class LostTaskPlannerTest {
         ChangeSets.create(Cluster.newBuilder().setId("c").setFeatureLevel(featureLevel).build()));
     world.nodes("a").create(World.replicated("web", 1)).work();
     var task = world.slot("web", 1);
-    world.nodeState("a", NodeState.NODE_STATE_DOWN).settle();
+    world.pass(Duration.ofSeconds(1)).nodeState("a", NodeState.NODE_STATE_DOWN).settle();
     return task;
   }
 
@@ -48,13 +55,14 @@ class LostTaskPlannerTest {
     assertThat(world.slot("web", 1).getDesiredState()).isEqualTo(TaskState.TASK_STATE_RUNNING);
   }
 
-  @Test
-  void aTaskGoesOnIfItsDaemonHasDiedDuringACheckpoint() {
+  @ParameterizedTest
+  @EnumSource(names = {"VOLUME_JOB_TYPE_CHECKPOINT", "VOLUME_JOB_TYPE_BACKUP"})
+  void aTaskGoesOnIfItsDaemonHasDiedWhileItsVolumeWasRead(VolumeJobType type) {
     var task = lose(FeatureLevels.PROGRAM);
     var job =
         VolumeJob.newBuilder()
             .setId("job")
-            .setType(VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT)
+            .setType(type)
             .setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_COPYING)
             .setSourceNodeId("a")
             .setTaskId(task.getId());
@@ -68,7 +76,9 @@ class LostTaskPlannerTest {
   @Test
   void aTaskThatWasReplacedElsewhereIsToldToStop() {
     var task = lose(FeatureLevels.PROGRAM);
-    world.nodes("b").settle();
+    world.nodes("b").workExcept(each -> each.getNodeId().equals("a"));
+    assertThat(told(task)).isEqualTo(TaskState.TASK_STATE_RUNNING);
+    world.pass(LostTaskPlanner.YOUTH);
     assertThat(told(task)).isEqualTo(TaskState.TASK_STATE_SHUTDOWN);
 
     world.nodeState("a", NodeState.NODE_STATE_READY).work();
@@ -84,6 +94,86 @@ class LostTaskPlannerTest {
     world.fail(world.task(task.getId())).nodeState("a", NodeState.NODE_STATE_READY).work();
 
     assertThat(world.running("web")).extracting(Task::getId).containsExactly(successor.getId());
+  }
+
+  /// Loses the task, and lets its node return while the successor on another node is starting.
+  private Task hiccup() {
+    var task = lose(FeatureLevels.PROGRAM);
+    world.nodes("b").settle().report(world.slot("web", 1), TaskState.TASK_STATE_STARTING, "");
+    world.pass(Duration.ofSeconds(1)).nodeState("a", NodeState.NODE_STATE_READY).settle();
+    return task;
+  }
+
+  @Test
+  void aTaskThatCanServeIsWantedAtOnceAndItsStartingSuccessorStops() {
+    var task = hiccup();
+    assertThat(world.live("web")).extracting(Task::getNodeId).containsOnly("a", "b");
+
+    world.changeLeader().pass(LostTaskPlanner.REPORTS).work();
+
+    assertThat(world.live("web")).extracting(Task::getId).containsExactly(task.getId());
+    assertThat(world.task(task.getId()).getStandbyFor()).isEmpty();
+  }
+
+  @Test
+  void aYoungSuccessorDoesNotWinByRunning() {
+    var task = hiccup();
+
+    world.passWorking(Duration.ofMinutes(1));
+
+    assertThat(world.live("web")).extracting(Task::getId).containsExactly(task.getId());
+  }
+
+  @Test
+  void theSuccessorGoesOnIfTheNodeReportsThatTheTaskHasDied() {
+    var task = hiccup();
+    var successor = world.on("web", "b");
+
+    world.fail(world.task(task.getId())).passWorking(Duration.ofSeconds(5));
+
+    assertThat(world.live("web")).extracting(Task::getId).containsExactly(successor.getId());
+  }
+
+  @Test
+  void theTaskOfANodeThatFlapsServesUntilItsSuccessorHasProvenItself() {
+    var task = hiccup();
+    var returned = Times.timestamp(world.now());
+    world.node(
+        "a",
+        node ->
+            node.setStatus(
+                node.getStatus().toBuilder().addAllReturns(List.of(returned, returned, returned))));
+
+    world.passWorking(Duration.ofSeconds(5));
+    assertThat(told(task)).isEqualTo(TaskState.TASK_STATE_RUNNING);
+    world.passWorking(LostTaskPlanner.YOUTH.plusSeconds(5));
+
+    assertThat(world.live("web")).extracting(Task::getNodeId).containsExactly("b");
+  }
+
+  @Test
+  void aTaskThatIsLostDuringAStartFirstUpdateServesUntilItsSuccessorRuns() {
+    var spec = World.replicated("web", 1);
+    spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
+    world.nodes("a").create(spec).work();
+    var task = world.slot("web", 1);
+    world.nodes("b").availability("a", NodeAvailability.NODE_AVAILABILITY_PAUSE);
+    world.newArgs("web", "new").settle().nodeState("a", NodeState.NODE_STATE_DOWN).settle();
+
+    world.nodeState("a", NodeState.NODE_STATE_READY).pass(Duration.ofSeconds(30));
+    assertThat(world.running("web")).extracting(Task::getId).containsExactly(task.getId());
+    assertThat(told(task)).isEqualTo(TaskState.TASK_STATE_RUNNING);
+
+    assertThat(world.work().live("web")).extracting(Task::getNodeId).containsExactly("b");
+  }
+
+  @Test
+  void aStopReachesATaskThatHasJustReturned() {
+    var task = hiccup();
+
+    world.newArgs("web", "new").settle();
+
+    assertThat(told(task)).isEqualTo(TaskState.TASK_STATE_SHUTDOWN);
   }
 
   @Test

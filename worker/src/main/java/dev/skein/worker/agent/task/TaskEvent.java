@@ -60,6 +60,9 @@ public sealed interface TaskEvent {
   /// Its process could not be started; `reason` is for the user.
   record StartFailed(String reason) implements TaskEvent {}
 
+  /// A [PrepareFailed] or a [StartFailed], while the node's disk is full or refuses writes.
+  record FailedOnBadDisk(TaskEvent failure) implements TaskEvent {}
+
   /// All its processes have ended, by themselves or because it was stopped.
   ///
   /// @param reason details beyond the exit code, for the user; "" when there are none

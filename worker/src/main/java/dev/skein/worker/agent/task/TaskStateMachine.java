@@ -144,6 +144,7 @@ public final class TaskStateMachine {
               ? moveIfLater(
                   task.withOperation(Operation.NONE), TaskState.TASK_STATE_READY, "prepared", now)
               : task;
+      case TaskEvent.FailedOnBadDisk(var failure) -> onBadDisk(task, absorb(task, failure, now));
       case TaskEvent.PrepareFailed(var reason) ->
           task.operation() == Operation.PREPARE
               ? refuse(task.withOperation(Operation.NONE), reason, now)
@@ -281,6 +282,13 @@ public final class TaskStateMachine {
       }
     }
     return task.withStatus(status.addRouteProbes(result).build());
+  }
+
+  private static WorkerTask onBadDisk(WorkerTask before, WorkerTask after) {
+    return before.state() == after.state() || after.status().getErr().isEmpty()
+        ? after
+        : after.withStatus(
+            after.status().toBuilder().setErrCode(TaskCode.TASK_CODE_BAD_DISK).build());
   }
 
   /// All processes of the task have ended.

@@ -29,6 +29,7 @@ import dev.skein.worker.runtime.RuntimeDescription;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.StartResources;
 import dev.skein.worker.runtime.TaskDirectory;
+import dev.skein.worker.runtime.TaskRuntime.Fetched;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.TaskSpecFile;
 import dev.skein.worker.runtime.oci.MountedImage;
@@ -76,6 +77,8 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
   private final TaskCleanup leftovers;
   private final ContainerAccess access;
   private final AtomicLong named = new AtomicLong();
+  private final RelayWatch relayWatch;
+  private volatile boolean isInUse;
   private @Nullable ImageStore images;
   private volatile @Nullable NodeTransfers transfers;
 
@@ -84,6 +87,8 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
     super(services);
     daemonId = config.daemonId();
     socketNote = config.directory().resolve("socket");
+    isInUse = Files.exists(socketNote);
+    relayWatch = new RelayWatch(services.tasksDirectory().resolve("..").normalize());
     // Containers may outlive their directory.
     if (Files.exists(services.tasksDirectory()) || Files.exists(socketNote)) {
       Quarantine.unlessDirectory(services.tasksDirectory());
@@ -159,6 +164,21 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
     return new RuntimeDescription("", features);
   }
 
+  /// The latest reason why no container can run, or "". Does not block.
+  public String lastMissing() {
+    return engine.knownMissing();
+  }
+
+  /// Whether containerd has ever worked on this node. Does not block.
+  public boolean isInUse() {
+    return isInUse;
+  }
+
+  /// See [RelayWatch#tend].
+  public void tendLogRelay(boolean mayKill) {
+    relayWatch.tend(mayKill);
+  }
+
   /// Sets whether containers may be privileged, or share the node's process namespace.
   public void allowPrivileged(boolean allowed) {
     privileged = allowed;
@@ -206,6 +226,7 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
       var socket = engine.socket().toString().getBytes(StandardCharsets.UTF_8);
       Quarantine.unlessDirectory(services.tasksDirectory());
       ChecksummedFile.write(socketNote, socket, true);
+      isInUse = true;
       images = new ImageStore(engine.containerd(), registries, transfers, services.clock());
     }
     return images;

@@ -34,6 +34,7 @@ import dev.skein.worker.containerd.ContainerdException;
 import dev.skein.worker.containerd.Shim;
 import dev.skein.worker.image.store.ContentStore;
 import dev.skein.worker.volume.store.BaseImageRecord;
+import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -45,7 +46,9 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.OptionalInt;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
@@ -55,6 +58,10 @@ final class ContainerdContainers implements AutoCloseable {
 
   private static final String SPEC = "types.containerd.io/opencontainers/runtime-spec/1/";
   private static final Duration DESCRIBE_LIMIT = Duration.ofSeconds(5);
+
+  /// One description of the node asks several times, and must wait for a hung containerd only once.
+  private static final Duration HANG_REMEMBERED = Duration.ofSeconds(1);
+
   private static final Duration LEAVE_AGAIN = Duration.ofMillis(50);
   private static final int LEAVE_ATTEMPTS = 100;
 
@@ -70,6 +77,7 @@ final class ContainerdContainers implements AutoCloseable {
   private final KeyedLock starts = new KeyedLock();
   private @Nullable Containerd containerd;
   private volatile @Nullable String lastMissing;
+  private volatile Deadline hangsUntil = Deadline.after(0, TimeUnit.NANOSECONDS);
 
   /// Saves the data that must outlive a container's files.
   interface BeforeRemoval {
@@ -103,9 +111,22 @@ final class ContainerdContainers implements AutoCloseable {
 
   /// Returns the reason why no container can run now, or "".
   String missing() {
+    var last = lastMissing;
+    if (last != null && !hangsUntil.isExpired()) {
+      return last;
+    }
+    var patience = Deadline.after(DESCRIBE_LIMIT.toNanos(), TimeUnit.NANOSECONDS);
     var now = ask();
+    if (!now.isEmpty() && patience.isExpired()) {
+      hangsUntil = Deadline.after(HANG_REMEMBERED.toNanos(), TimeUnit.NANOSECONDS);
+    }
     lastMissing = now;
     return now;
+  }
+
+  /// The latest answer of [#missing], or "" before the first.
+  String knownMissing() {
+    return Objects.requireNonNullElse(lastMissing, "");
   }
 
   /// The latest answer of [#missing], so that a containerd that hangs is not awaited again.

@@ -38,7 +38,7 @@ final class LogRelay {
 
   private static final Logger LOG = LoggerFactory.getLogger(LogRelay.class);
   private static final String SCRIPT = ClassResources.text(LogRelay.class, "relay.sh");
-  private static final String MARK = "SKEIN_RELAY";
+  static final String MARK = "SKEIN_RELAY";
   private static final Duration RETRY = Duration.ofSeconds(1);
 
   /// A relay that still runs this long after its container is stuck on the disk.

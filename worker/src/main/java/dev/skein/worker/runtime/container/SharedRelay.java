@@ -2,6 +2,7 @@ package dev.skein.worker.runtime.container;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.skein.host.cgroup.ProcessTree;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.jvm.ClassResources;
 import dev.skein.host.process.Polling;
@@ -65,7 +66,13 @@ final class SharedRelay {
     }
   }
 
-  private static SocketChannel connect(Path directory) throws IOException {
+  /// The relays that were started in the directory.
+  static ProcessTree processes(Path directory) {
+    return new ProcessTree(LogRelay.MARK + "=" + directory.resolve(SOCKET), null);
+  }
+
+  /// The channel does not block.
+  static SocketChannel connect(Path directory) throws IOException {
     var channel = SocketChannel.open(StandardProtocolFamily.UNIX);
     // The directory's own path may be too long for a socket's address.
     try (var pinned = PathHandle.open(directory)) {

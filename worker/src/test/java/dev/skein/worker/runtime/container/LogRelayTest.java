@@ -140,6 +140,22 @@ class LogRelayTest {
   }
 
   @Test
+  void aStoppedRelayIsContinuedAndLosesNothing() throws Exception {
+    var output = new Output("task");
+    var relay = output.process();
+    Signals.send(relay, Signal.STOP);
+    await(() -> ProcFs.fields(relay.pid(), "status").getOrDefault("State", "").startsWith("T"));
+    output.write("text");
+
+    var watch = new RelayWatch(root);
+    watch.tend(true);
+    watch.tend(true);
+
+    await(() -> output.log().equals("text"));
+    assertThat(processes()).containsExactly(relay);
+  }
+
+  @Test
   void aStreamThatComesWhileTheRelayEndsIsCopied() throws Exception {
     for (var i = 0; i < 10; i++) {
       var output = new Output("task" + i);

@@ -1,0 +1,127 @@
+package dev.skein.manager.capacity.rearrange;
+
+import dev.skein.common.time.Times;
+import dev.skein.manager.node.state.SickNodes;
+import dev.skein.manager.plan.DirtyKey;
+import dev.skein.manager.plan.DirtyKeys;
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.Planner;
+import dev.skein.manager.plan.RecordedWait;
+import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.schedule.Replicas;
+import dev.skein.manager.plan.schedule.TrialPlacement;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.node.NodeConditions;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.Optional;
+
+/// Moves replicas away from a node that can't serve or start them, if a healthy node can take them.
+///
+/// A running replica moves start-first, like a move of a rearrangement, and a task that has not
+/// started is replaced at once. Replicas with volumes stay. Nothing moves while [most
+/// nodes][SickNodes#areMost] are sick.
+public record SickNodePlanner(TaskFactory tasks) implements Planner {
+  /// How long a cause lasts before running replicas leave.
+  static final Duration PATIENCE = Duration.ofSeconds(10);
+
+  /// How often a replica that stays is examined again, and the pause after a move that has failed.
+  static final Duration LOOK_AGAIN = Duration.ofSeconds(30);
+
+  @Override
+  public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
+    var round = new Round(state, now);
+    var histories = dirty.histories(state);
+    for (var slot : dirty.slots()) {
+      var history = histories.of(slot);
+      for (var task : history.tasks()) {
+        var node = TaskStates.isPlaced(task) ? state.node(task.getNodeId()) : null;
+        if (node != null && NodeConditions.failsStarts(node) && NodeStates.isReady(node)) {
+          round.look(task, node, history);
+        }
+      }
+    }
+    return round.plan.build();
+  }
+
+  private final class Round {
+    private final ClusterState state;
+    private final Instant now;
+    private final TrialPlacement board;
+    private final Plan.Builder plan = Plan.builder();
+
+    Round(ClusterState state, Instant now) {
+      this.state = state;
+      this.now = now;
+      this.board = new TrialPlacement(state);
+    }
+
+    void look(Task task, Node node, SlotHistory history) {
+      var service = state.service(task.getServiceId());
+      var isUnstarted = !task.getStatus().hasContainerStatus() && !TaskStates.isRunning(task);
+      if (service == null
+          || !Replicas.areInterchangeable(state, service)
+          || !task.equals(history.filling().getLast())
+          || !(isUnstarted || NodeConditions.failsReplicas(node))) {
+        return;
+      }
+      var key = new DirtyKey.OfSlot(Slot.of(task));
+      var due = isUnstarted ? now : movesAt(task, node, history);
+      if (now.isBefore(due)) {
+        plan.wake(key, due);
+        return;
+      }
+      var target = SickNodes.areMost(state) ? Optional.<Node>empty() : target(task);
+      if (target.isEmpty() || !(isUnstarted || MovableTasks.isMovable(task, state))) {
+        plan.wake(key, now.plus(LOOK_AGAIN));
+      } else if (isUnstarted) {
+        replace(service, task);
+      } else {
+        board.add(task, target.get().getId());
+        plan.create(
+            MovableTasks.successor(tasks, service, task, target.get().getId(), now).build());
+      }
+    }
+
+    private Instant movesAt(Task task, Node node, SlotHistory history) {
+      var since =
+          NodeConditions.acute(node).stream()
+              .map(each -> Times.instant(each.getSince()))
+              .min(Comparator.naturalOrder())
+              .orElse(now);
+      return history.tasks().stream()
+          .filter(each -> each.getMovedFrom().equals(task.getId()))
+          .map(each -> new RecordedWait(Times.instant(each.getUpdatedAt()), LOOK_AGAIN).end(now))
+          .reduce(new RecordedWait(since, PATIENCE).end(now), (a, b) -> a.isAfter(b) ? a : b);
+    }
+
+    /// The scheduler places the successor. That of a move is not replaced: the move has failed.
+    private void replace(Service service, Task task) {
+      plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+      if (task.getMovedFrom().isEmpty()) {
+        var successor = tasks.successor(service, task, Slot.of(task), task.getDesiredState(), now);
+        if (task.hasStartAfter()) {
+          successor.setStartAfter(task.getStartAfter());
+        }
+        plan.create(successor.build());
+      }
+    }
+
+    private Optional<Node> target(Task task) {
+      return MovableTasks.usableNodes(state).stream()
+          .filter(node -> board.mayTake(node, task))
+          .min(
+              Comparator.comparingInt((Node it) -> board.tasksOf(task.getServiceId(), it.getId()))
+                  .thenComparingInt(it -> board.tasks(it.getId())));
+    }
+  }
+}

@@ -1,0 +1,163 @@
+package dev.skein.worker.check;
+
+import dev.skein.proto.v1.NodeChecks;
+import java.io.IOException;
+import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.nio.channels.SocketChannel;
+import java.nio.channels.UnsupportedAddressTypeException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Finds the peers that this node can't reach, or reaches only with losses, without a leader.
+///
+/// A probe is a TCP connection to a closed port on the way that routes take. The peer's kernel
+/// refuses it, so a busy or stopped daemon does not look unreachable. A round ends before TCP would
+/// repeat a lost packet. Each node probes only the few peers that follow it in the order of
+/// addresses.
+///
+/// One thread at a time calls [#round] and [#close].
+public final class PeerWatch implements AutoCloseable {
+  /// The pause between rounds.
+  public static final Duration PERIOD = Duration.ofMillis(900);
+
+  static final int PEERS_MAX = 8;
+
+  private static final Logger LOG = LoggerFactory.getLogger(PeerWatch.class);
+
+  private final InetAddress self;
+  private final int port;
+  private final Consumer<Set<InetAddress>> avoid;
+  private final Runnable changed;
+  private final Map<InetAddress, PeerRecord> records = new HashMap<>();
+  private final Map<InetAddress, List<SocketChannel>> open = new HashMap<>();
+  private Set<InetAddress> avoided = Set.of();
+  private volatile NodeChecks report = NodeChecks.getDefaultInstance();
+
+  /// @param port at which no node listens
+  /// @param avoid gets the peers to avoid, when they change
+  /// @param changed runs when [#report] has changed
+  public PeerWatch(InetAddress self, int port, Consumer<Set<InetAddress>> avoid, Runnable changed) {
+    this.self = self;
+    this.port = port;
+    this.avoid = avoid;
+    this.changed = changed;
+  }
+
+  /// The peers whose faults have lasted. Thread-safe.
+  public NodeChecks report() {
+    return report;
+  }
+
+  /// Whether probes are under way.
+  public boolean isBusy() {
+    return !open.isEmpty();
+  }
+
+  /// Ends the last round and begins the next. Does not block.
+  ///
+  /// @param nodes the cluster's nodes, as far as this node has to do with them
+  public void round(Set<InetAddress> nodes) {
+    open.forEach(this::collect);
+    open.clear();
+    var watched = watched(self, nodes);
+    records.keySet().retainAll(watched);
+    publish();
+    for (var peer : watched) {
+      send(peer, records.computeIfAbsent(peer, _ -> new PeerRecord()).probes());
+    }
+  }
+
+  static List<InetAddress> watched(InetAddress self, Set<InetAddress> nodes) {
+    var own = self.getHostAddress();
+    return nodes.stream()
+        .filter(node -> !node.equals(self))
+        .sorted(
+            Comparator.comparing((InetAddress node) -> node.getHostAddress().compareTo(own) < 0)
+                .thenComparing(InetAddress::getHostAddress))
+        .limit(PEERS_MAX)
+        .toList();
+  }
+
+  private void collect(InetAddress peer, List<SocketChannel> probes) {
+    var answered = probes.stream().filter(PeerWatch::isAnswered).toList().size();
+    Objects.requireNonNull(records.get(peer)).roundEnded(probes.size(), answered);
+  }
+
+  /// Closes the probe.
+  private static boolean isAnswered(SocketChannel probe) {
+    try (probe) {
+      return (probe.isConnectionPending() || probe.isConnected()) && probe.finishConnect();
+    } catch (IOException e) {
+      return e instanceof ConnectException;
+    }
+  }
+
+  private void send(InetAddress peer, int count) {
+    var probes = new ArrayList<SocketChannel>();
+    try {
+      while (probes.size() < count) {
+        probes.add(SocketChannel.open());
+        connect(probes.getLast(), peer);
+      }
+      open.put(peer, probes);
+    } catch (IOException e) {
+      // This node lacks descriptors, which says nothing about the peer.
+      LOG.debug("no probes for {}", peer, e);
+      probes.forEach(PeerWatch::isAnswered);
+    }
+  }
+
+  private void connect(SocketChannel probe, InetAddress peer) throws IOException {
+    probe.configureBlocking(false);
+    try {
+      probe.connect(new InetSocketAddress(peer, port));
+    } catch (IOException | UnsupportedAddressTypeException noRoute) {
+      probe.close();
+    }
+  }
+
+  private void publish() {
+    var bad = new HashSet<InetAddress>();
+    var checks = NodeChecks.newBuilder();
+    for (var peer : watched(self, records.keySet())) {
+      var record = Objects.requireNonNull(records.get(peer));
+      if (record.verdict() != PeerRecord.Verdict.FINE) {
+        bad.add(peer);
+      }
+      switch (record.reported()) {
+        case SILENT -> checks.addSilentPeers(peer.getHostAddress());
+        case LOSSY -> checks.addLossyPeers(peer.getHostAddress());
+        case FINE -> {}
+      }
+    }
+    if (!bad.equals(avoided)) {
+      avoided = Set.copyOf(bad);
+      LOG.info(
+          "nodes whose replicas get clients only if no other is left: {}",
+          bad.isEmpty() ? "none" : bad.stream().map(InetAddress::getHostAddress).sorted().toList());
+      avoid.accept(avoided);
+    }
+    if (!checks.build().equals(report)) {
+      report = checks.build();
+      changed.run();
+    }
+  }
+
+  @Override
+  public void close() {
+    open.values().forEach(probes -> probes.forEach(PeerWatch::isAnswered));
+    open.clear();
+  }
+}

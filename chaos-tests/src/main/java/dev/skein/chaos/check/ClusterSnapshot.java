@@ -37,7 +37,9 @@ public record ClusterSnapshot(long nanos, List<ServiceView> services, List<TaskV
   /// @param desired desired state, in Docker's spelling
   /// @param endpoints endpoints that no other task may have: `NODE:PORT/PROTOCOL` for a host port,
   ///     else an address
-  /// @param partners the tasks that it replaces start-first, or that may yet give way to it
+  /// @param yielding the tasks that may be wanted beside another: the one that this task replaces
+  ///     in
+  ///     a move, and this task itself if it was lost and has returned
   public record TaskView(
       String id,
       String service,
@@ -46,13 +48,13 @@ public record ClusterSnapshot(long nanos, List<ServiceView> services, List<TaskV
       String state,
       String desired,
       Set<String> endpoints,
-      Set<String> partners) {
+      Set<String> yielding) {
     public TaskView {
       endpoints = Set.copyOf(endpoints);
-      partners = Set.copyOf(partners);
+      yielding = Set.copyOf(yielding);
     }
 
-    /// A task without partners.
+    /// A task that names none as yielding.
     public TaskView(
         String id,
         String service,

@@ -17,8 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Checks that each slot had at most one wanted task in every snapshot, and that two tasks of a
 /// slot never ran together for too long. Ignores services that update start-first. Two wanted tasks
-/// count as one if the managers name them as [partners][TaskView#partners], as they do in a move,
-/// and after a lost task has returned.
+/// count as one if one of them is [yielding][TaskView#yielding].
 ///
 /// Keeps one overlap for each slot, and no past snapshots. Used by one thread.
 public final class UniqueSlotsCheck {
@@ -80,7 +79,7 @@ public final class UniqueSlotsCheck {
             .filter(task -> task.slot() > 0 || !task.node().isEmpty())
             .collect(Collectors.groupingBy(TaskView::place));
     for (var place : places.entrySet()) {
-      var rivals = withoutPartner(place.getValue());
+      var rivals = withoutYielding(place.getValue());
       wanted(snapshot.nanos(), place.getKey(), rivals);
       var both = rivals.stream().filter(task -> running.contains(task.id())).toList();
       overlap(snapshot.nanos(), place.getKey(), both, away);
@@ -89,13 +88,14 @@ public final class UniqueSlotsCheck {
     countedSince.keySet().retainAll(overlapSince.keySet());
   }
 
-  /// Leaves out one wanted task that another wanted task names as its partner.
-  private static List<TaskView> withoutPartner(List<TaskView> tasks) {
+  /// Leaves out one wanted task that yields to another.
+  private static List<TaskView> withoutYielding(List<TaskView> tasks) {
     var wanted =
         tasks.stream().filter(TaskView::isWanted).filter(task -> !task.hasEnded()).toList();
     var rivals = new ArrayList<>(tasks);
     wanted.stream()
-        .filter(task -> wanted.stream().anyMatch(other -> other.partners().contains(task.id())))
+        .filter(_ -> wanted.size() > 1)
+        .filter(task -> wanted.stream().anyMatch(other -> other.yielding().contains(task.id())))
         .findFirst()
         .ifPresent(rivals::remove);
     return rivals;

@@ -19,7 +19,6 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /// Reads the checkers' data from one manager. Each call opens its own connection. Thread-safe.
 ///
@@ -111,6 +110,13 @@ public record ManagerObserver(ManagerEndpoint manager, int answerSeconds, LongSu
         endpoints.add(address.getAsString());
       }
     }
+    Set<String> yielding = new HashSet<>();
+    if (!Json.text(json, "MovedFrom").isEmpty()) {
+      yielding.add(Json.text(json, "MovedFrom"));
+    }
+    if (!Json.text(json, "StandbyFor").isEmpty()) {
+      yielding.add(Json.text(json, "ID"));
+    }
     return new TaskView(
         Json.text(json, "ID"),
         Json.text(json, "ServiceID"),
@@ -119,9 +125,6 @@ public record ManagerObserver(ManagerEndpoint manager, int answerSeconds, LongSu
         Json.text(json, "Status.State"),
         Json.text(json, "DesiredState"),
         endpoints,
-        Stream.of("MovedFrom", "StandbyFor")
-            .map(field -> Json.text(json, field))
-            .filter(id -> !id.isEmpty())
-            .collect(Collectors.toSet()));
+        yielding);
   }
 }

@@ -116,9 +116,9 @@ class ObservedChecksTest {
   }
 
   @Test
-  void aReturnedTaskMayShareItsSlotOnlyWithTheSuccessorThatItNames() {
+  void aReturnedTaskMayShareItsSlotWithOneOtherTask() {
     var slots = new UniqueSlotsCheck(Duration.ofSeconds(1));
-    var returned = new TaskView("a", "web", 1, "n2", "running", "running", Set.of(), Set.of("b"));
+    var returned = new TaskView("a", "web", 1, "n2", "running", "running", Set.of(), Set.of("a"));
     var successor = task("b", 1, "running", "running");
     slots.observe(snapshot(0, false, returned, successor), Set.of("a", "b"));
     assertHeld(slots.verdict());

@@ -144,8 +144,13 @@ public final class LostTaskPlanner implements Planner {
     void lookAtReturned(Task task, Task successor) {
       var node = state.node(task.getNodeId());
       var service = state.service(task.getServiceId());
-      if (!successor.getId().equals(task.getStandbyFor()) || !isMereCopy(task, successor)) {
+      if (successor.getId().equals(task.getId()) || !isMereCopy(task, successor)) {
         plan.update(task.toBuilder().clearStandbyFor().build());
+        return;
+      }
+      if (!successor.getId().equals(task.getStandbyFor())) {
+        // The successor has been replaced in its turn.
+        plan.update(task.toBuilder().setStandbyFor(successor.getId()).build());
         return;
       }
       if (node == null || service == null || !DisruptionBudget.isAvailable(task, state)) {

@@ -125,6 +125,16 @@ class LostTaskPlannerTest {
   }
 
   @Test
+  void theReplacementOfItsSuccessorDoesNotOustAReturnedTask() {
+    var task = hiccup();
+
+    world.nodes("c").availability("b", NodeAvailability.NODE_AVAILABILITY_DRAIN);
+    world.passWorking(Duration.ofMinutes(1));
+
+    assertThat(world.live("web")).extracting(Task::getId).containsExactly(task.getId());
+  }
+
+  @Test
   void theSuccessorGoesOnIfTheNodeReportsThatTheTaskHasDied() {
     var task = hiccup();
     var successor = world.on("web", "b");

@@ -15,18 +15,23 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/// The pairs of nodes between which packets are lost, as either end reports. Lives for one state.
+/// The pairs of nodes between which packets are lost. Lives for one state.
+///
+/// The peers of a node that has died miss it before the leader gives it up. A silent node therefore
+/// counts as cut off only if it proves that it lives, by reporting a silent peer itself.
 public final class BadLinks {
   /// After a node's return, the reports of both ends are still about its absence.
   public static final Duration SETTLING = Duration.ofSeconds(10);
 
-  /// A node probes eight peers and is probed by eight, so no node has more links than this.
-  private static final int LINKS_MAX = 16;
+  /// A node probes this many peers, and is probed by as many.
+  private static final int PROBED_MAX = 8;
 
   private final Map<String, Node> settled = new TreeMap<>();
   private final Map<String, SortedSet<String>> cut = new TreeMap<>();
@@ -42,13 +47,26 @@ public final class BadLinks {
       }
     }
     var isEncrypted = ClusterTunnel.phase(state) == TunnelPhase.TUNNEL_PHASE_ON;
+    var missedBy = new TreeMap<String, SortedSet<String>>();
     settled.forEach(
         (id, node) -> {
           var told = node.getDescription();
-          told.getChecks().getSilentPeersList().forEach(it -> link(cut, id, byAddress.get(it)));
+          told.getChecks().getSilentPeersList().stream()
+              .map(byAddress::get)
+              .filter(Objects::nonNull)
+              .forEach(peer -> missedBy.computeIfAbsent(peer, _ -> new TreeSet<>()).add(id));
           told.getChecks().getLossyPeersList().forEach(it -> link(lossy, id, byAddress.get(it)));
           if (isEncrypted) {
             told.getTunnel().getUnreachedNodeIdsList().forEach(it -> link(cut, id, it));
+          }
+        });
+    var reporters = missedBy.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
+    // In a large cluster, only one end of a link may probe it. All that probe a dead node miss it.
+    var isLarge = settled.size() > PROBED_MAX + 1;
+    missedBy.forEach(
+        (id, peers) -> {
+          if (reporters.contains(id) || (isLarge && peers.size() == 1)) {
+            peers.forEach(peer -> link(cut, peer, id));
           }
         });
   }
@@ -84,6 +102,6 @@ public final class BadLinks {
   /// Whether so many bad links are the fault of the node at which they meet. Of two nodes that
   /// can't reach each other, neither is known to be the sick one.
   public boolean areItsFault(List<Node> peers) {
-    return peers.size() > 1 && 2 * peers.size() > Math.min(settled.size() - 1, LINKS_MAX);
+    return peers.size() > 1 && 2 * peers.size() > Math.min(settled.size() - 1, 2 * PROBED_MAX);
   }
 }

@@ -127,6 +127,8 @@ class NodeConditionPlannerTest {
     var first = world.slot("web", 1);
     assertThat(first.getNodeId()).isEqualTo("a");
 
+    misses("b", "a");
+    misses("c", "a");
     misses("a", "b", "c").pass(Duration.ofSeconds(30));
     assertThat(world.live("web")).hasSize(2);
     assertThat(TaskStates.wantsToRun(world.task(first.getId()))).isTrue();
@@ -149,7 +151,30 @@ class NodeConditionPlannerTest {
   }
 
   @Test
+  void aNodeThatHasDiedAndIsStillReadyIsNeitherSickNorCutOff() {
+    misses("a", "c");
+    misses("b", "c").pass(Duration.ofMinutes(1));
+
+    assertThat(isSick("c")).isFalse();
+    assertThat(problems()).isEmpty();
+  }
+
+  @Test
+  void inALargeClusterOneEndReportsACutLink() {
+    for (var name : List.of("d", "e", "f", "g", "h", "i", "j")) {
+      world.node(name, node -> node.setStatus(node.getStatus().toBuilder().setAddr(address(name))));
+    }
+
+    misses("a", "b").pass(Duration.ofMinutes(1));
+
+    assertThat(problems())
+        .extracting(Problem::getCause)
+        .containsExactly("Node a gets no answer from b.");
+  }
+
+  @Test
   void reportsAboutANodeThatHasJustReturnedDoNotCount() {
+    misses("c", "a", "b");
     misses("a", "c");
     misses("b", "c").nodeState("c", NodeState.NODE_STATE_READY).pass(Duration.ofSeconds(5));
     assertThat(isSick("c")).isFalse();

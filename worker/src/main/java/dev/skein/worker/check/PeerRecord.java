@@ -25,6 +25,7 @@ final class PeerRecord {
   }
 
   private boolean hasAnswered;
+  private boolean isFar;
   private int silentRounds;
   private int lossyRounds;
   private int cleanRounds = CLEAN_ROUNDS;
@@ -32,10 +33,22 @@ final class PeerRecord {
 
   /// The number of probes in the next round.
   int probes() {
-    if (!hasAnswered || cleanRounds >= CLEAN_ROUNDS) {
-      return 1;
+    if (isFar || silentRounds >= SILENT_ROUNDS) {
+      return 2;
     }
-    return silentRounds >= SILENT_ROUNDS ? 2 : BURST;
+    return !hasAnswered || cleanRounds >= CLEAN_ROUNDS ? 1 : BURST;
+  }
+
+  /// Takes the late answers to the last round, before the present one ends. If at least half of a
+  /// round's answers were late and none is missing, the peer is only far away. TCP repeats a lost
+  /// probe, so fewer late answers are losses.
+  void lateAnswers(int sent, int late, int missing) {
+    isFar = sent > 1 && missing == 0 && 2 * late >= sent;
+    if (isFar) {
+      silentRounds = 0;
+      lossyRounds = 0;
+      cleanRounds = CLEAN_ROUNDS;
+    }
   }
 
   void roundEnded(int sent, int answered) {

@@ -42,8 +42,12 @@ public final class PeerWatch implements AutoCloseable {
   private final Runnable changed;
   private final Map<InetAddress, PeerRecord> records = new HashMap<>();
   private final Map<InetAddress, List<SocketChannel>> open = new HashMap<>();
+  private final Map<InetAddress, Overdue> overdue = new HashMap<>();
   private Set<InetAddress> avoided = Set.of();
   private volatile NodeChecks report = NodeChecks.getDefaultInstance();
+
+  /// The probes of the last round that had no answer in time. They get one more round.
+  private record Overdue(int sent, List<SocketChannel> probes) {}
 
   /// @param port at which no node listens
   /// @param avoid gets the peers to avoid, when they change
@@ -69,6 +73,8 @@ public final class PeerWatch implements AutoCloseable {
   ///
   /// @param nodes the cluster's nodes, as far as this node has to do with them
   public void round(Set<InetAddress> nodes) {
+    overdue.forEach(this::collectLate);
+    overdue.clear();
     open.forEach(this::collect);
     open.clear();
     var watched = watched(self, nodes);
@@ -91,16 +97,40 @@ public final class PeerWatch implements AutoCloseable {
   }
 
   private void collect(InetAddress peer, List<SocketChannel> probes) {
-    var answered = probes.stream().filter(PeerWatch::isAnswered).toList().size();
-    Objects.requireNonNull(records.get(peer)).roundEnded(probes.size(), answered);
+    var unanswered = probes.stream().filter(probe -> !isAnswered(probe)).toList();
+    Objects.requireNonNull(records.get(peer))
+        .roundEnded(probes.size(), probes.size() - unanswered.size());
+    overdue.put(peer, new Overdue(probes.size(), unanswered));
   }
 
-  /// Closes the probe.
+  private void collectLate(InetAddress peer, Overdue round) {
+    var late = round.probes().stream().filter(PeerWatch::isAnswered).toList().size();
+    round.probes().forEach(PeerWatch::discard);
+    var record = records.get(peer);
+    if (record != null) {
+      record.lateAnswers(round.sent(), late, round.probes().size() - late);
+    }
+  }
+
+  /// The probe stays open only if it may still be answered.
   private static boolean isAnswered(SocketChannel probe) {
-    try (probe) {
-      return (probe.isConnectionPending() || probe.isConnected()) && probe.finishConnect();
+    try {
+      if (!probe.isOpen() || !probe.finishConnect()) {
+        return false;
+      }
+      discard(probe);
+      return true;
     } catch (IOException e) {
+      discard(probe);
       return e instanceof ConnectException;
+    }
+  }
+
+  private static void discard(SocketChannel probe) {
+    try {
+      probe.close();
+    } catch (IOException e) {
+      LOG.debug("a probe did not close", e);
     }
   }
 
@@ -115,7 +145,7 @@ public final class PeerWatch implements AutoCloseable {
     } catch (IOException e) {
       // This node lacks descriptors, which says nothing about the peer.
       LOG.debug("no probes for {}", peer, e);
-      probes.forEach(PeerWatch::isAnswered);
+      probes.forEach(PeerWatch::discard);
     }
   }
 
@@ -157,7 +187,9 @@ public final class PeerWatch implements AutoCloseable {
 
   @Override
   public void close() {
-    open.values().forEach(probes -> probes.forEach(PeerWatch::isAnswered));
+    open.values().forEach(probes -> probes.forEach(PeerWatch::discard));
     open.clear();
+    overdue.values().forEach(round -> round.probes().forEach(PeerWatch::discard));
+    overdue.clear();
   }
 }

@@ -27,6 +27,38 @@ class PeerRecordTest {
   }
 
   @Test
+  void aFarPeerIsNotReportedUntilItsAnswersEnd() {
+    var far = new PeerRecord();
+    far.roundEnded(1, 1);
+    var last = 0;
+    for (var round = 0; round < 20; round++) {
+      var sent = far.probes();
+      far.lateAnswers(last, last, 0);
+      far.roundEnded(sent, 0);
+      last = sent;
+      assertThat(far.reported()).isEqualTo(PeerRecord.Verdict.FINE);
+    }
+    assertThat(far.verdict()).isEqualTo(PeerRecord.Verdict.FINE);
+    assertThat(far.probes()).isEqualTo(2);
+
+    far.lateAnswers(2, 0, 2);
+    far.roundEnded(2, 0);
+
+    assertThat(far.verdict()).isEqualTo(PeerRecord.Verdict.SILENT);
+  }
+
+  @Test
+  void repeatedProbesDoNotHideLosses() {
+    var lossy = new PeerRecord();
+    for (var round = 0; round < 3; round++) {
+      lossy.lateAnswers(PeerRecord.BURST, 4, 0);
+      lossy.roundEnded(PeerRecord.BURST, PeerRecord.BURST - 4);
+    }
+
+    assertThat(lossy.verdict()).isEqualTo(PeerRecord.Verdict.LOSSY);
+  }
+
+  @Test
   void aPeerThatHasNeverAnsweredIsBehindAFirewall() {
     rounds(100, 1);
 

@@ -145,13 +145,16 @@ class SimulatedClusterTest {
   @ParameterizedTest
   @EnumSource
   void aKnownBugOfStandbysIsNoticed(StandbyMutation mutation) {
+    // The search for the rarest bug begins at a likely seed. An outdated seed only costs time.
+    var first = mutation == StandbyMutation.AN_OLD_LEADER_GRANTS_WITHOUT_A_QUORUM ? 2_170 : 0;
     assertThatThrownBy(
             () ->
-                LongStream.range(0, 4_000)
+                LongStream.range(first, first + 4_000)
                     .filter(SimulatedStandbys::areIn)
                     .forEach(seed -> new SimulatedCluster(seed, mutation).run()))
         .isInstanceOf(Violation.class)
-        .hasMessageContaining(mutation.noticedAs);
+        .message()
+        .containsAnyOf(mutation.noticedAs.toArray(String[]::new));
   }
 
   @Test

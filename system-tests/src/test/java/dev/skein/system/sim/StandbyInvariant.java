@@ -27,6 +27,7 @@ import org.jspecify.annotations.Nullable;
 final class StandbyInvariant {
   static final String TWO_COPIES = "after its successor has served";
   static final String MIXED = "mixes instants";
+  static final String STALE = "but lacks the write";
   static final String NEEDLESS_FENCE = "is fenced though";
 
   /// A fault may cost a task its lease for this long: the lease, and the time to notice its end.
@@ -85,9 +86,10 @@ final class StandbyInvariant {
         (name, copy) ->
             require(
                 !copy.until().isBefore(instant.minus(DRIFT)),
-                "job %s shows the instant %s, but lacks the write to %s at %s",
+                "job %s shows the instant %s, %s to %s at %s",
                 job.getId(),
                 instant,
+                STALE,
                 name,
                 copy.until()));
   }

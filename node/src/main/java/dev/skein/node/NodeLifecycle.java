@@ -174,7 +174,11 @@ final class NodeLifecycle implements AutoCloseable {
     }
     try {
       // Also a manager that was still joining: the others may count on it already.
-      restored.manager().startAgain();
+      if (options.forceNewCluster()) {
+        restored.manager().startAgain();
+      } else {
+        restored.manager().startAgainIfWritable();
+      }
     } catch (RaftStorageException damage) {
       restored.close();
       if (record.getRole() != NodeRole.NODE_ROLE_MANAGER) {
@@ -217,6 +221,9 @@ final class NodeLifecycle implements AutoCloseable {
         info.setError(trouble);
       }
       var record = present.record();
+      if (!present.manager().diskProblem().isEmpty()) {
+        info.setLocalNodeState(LocalNodeState.LOCAL_NODE_STATE_PENDING);
+      }
       info.setNodeId(record.getNodeId())
           .setNodeAddr(record.getAdvertiseHost())
           .setClusterId(record.getClusterId())

@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 ///   null
 /// @param advertisedOnly whether host-mode ports without an address answer only at the node's
 ///   advertised address
+/// @param formerPorts what a task that starts again had before, and must get again
 public record AttachRequest(
     String id,
     Mode mode,
@@ -31,7 +32,8 @@ public record AttachRequest(
     List<Link> bridges,
     List<String> linkLocal,
     @Nullable Guest guest,
-    boolean advertisedOnly) {
+    boolean advertisedOnly,
+    List<PortConfig> formerPorts) {
 
   /// The kind of network.
   public enum Mode {
@@ -52,6 +54,7 @@ public record AttachRequest(
     dnsServers = List.copyOf(dnsServers);
     bridges = List.copyOf(bridges);
     linkLocal = List.copyOf(linkLocal);
+    formerPorts = List.copyOf(formerPorts);
   }
 
   /// The request of a process or a service's container.
@@ -62,7 +65,7 @@ public record AttachRequest(
       List<PortConfig> ports,
       boolean keepTargets,
       List<String> dnsServers) {
-    this(id, mode, networks, ports, keepTargets, dnsServers, List.of(), List.of(), null, false);
+    this(id, mode, networks, ports, keepTargets, dnsServers, List.of(), List.of(), null, false, List.of());
   }
 
   /// This request for a virtual machine.
@@ -77,13 +80,20 @@ public record AttachRequest(
         bridges,
         linkLocal,
         machine,
-        advertisedOnly);
+        advertisedOnly,
+        formerPorts);
   }
 
   /// This request with another value of [#advertisedOnly].
   public AttachRequest withAdvertisedOnly(boolean only) {
     return new AttachRequest(
-        id, mode, networks, ports, keepTargets, dnsServers, bridges, linkLocal, guest, only);
+        id, mode, networks, ports, keepTargets, dnsServers, bridges, linkLocal, guest, only, formerPorts);
+  }
+
+  /// This request with another value of [#formerPorts].
+  public AttachRequest withFormerPorts(List<PortConfig> former) {
+    return new AttachRequest(
+        id, mode, networks, ports, keepTargets, dnsServers, bridges, linkLocal, guest, advertisedOnly, former);
   }
 
   /// This request of a virtual machine on the target of its migration. The task gets its ports and

@@ -106,7 +106,7 @@ public final class HostTaskNetwork implements TaskNetwork {
 
   @Override
   public TaskAddressAndPorts attach(AttachRequest request) throws NetworkRejection {
-    var given = assign(request.id(), placed(request), request.keepTargets(), false);
+    var given = assign(request, request.keepTargets(), false);
     if (request.advertisedOnly()) {
       // The mesh would take a host-mode port with an address for one that other nodes can't reach.
       return new TaskAddressAndPorts(
@@ -135,26 +135,25 @@ public final class HostTaskNetwork implements TaskNetwork {
 
   /// Assigns the ports that lead into a task's namespace. There one target may have several.
   List<PortConfig> forward(AttachRequest request) throws NetworkRejection {
-    return assign(request.id(), placed(request), false, true);
+    return assign(request, false, true);
   }
 
-  private List<PortConfig> assign(
-      String taskId, List<PortConfig> ports, boolean keepTargets, boolean forwarded)
+  private List<PortConfig> assign(AttachRequest request, boolean keepTargets, boolean forwarded)
       throws NetworkRejection {
-    var given = choose(taskId, ports, keepTargets, forwarded);
-    awaitGuard(taskId);
+    var given = choose(request, keepTargets, forwarded);
+    awaitGuard(request.id());
     return given;
   }
 
   private synchronized List<PortConfig> choose(
-      String taskId, List<PortConfig> ports, boolean keepTargets, boolean forwarded)
-      throws NetworkRejection {
+      AttachRequest request, boolean keepTargets, boolean forwarded) throws NetworkRejection {
+    var taskId = request.id();
     if (attached.containsKey(taskId)) {
       throw new IllegalStateException("task " + taskId + " is attached already");
     }
     var taken = taken();
     var given = new LinkedHashMap<String, PortConfig>();
-    for (var port : ports) {
+    for (var port : placed(request)) {
       if (port.getProtocol() == Protocol.PROTOCOL_SCTP && !SctpSupport.isAvailable()) {
         throw new NetworkRejection(
             "cannot publish port " + name(port, port.getTargetPort()) + ": " + Ports.NO_SCTP);
@@ -174,9 +173,11 @@ public final class HostTaskNetwork implements TaskNetwork {
         var number =
             isHost(port) && port.getPublishedPort() != 0
                 ? host(port, taskId)
-                : keepTargets && isFree(port.getProtocol(), port.getTargetPort(), taken)
-                    ? port.getTargetPort()
-                    : free(port.getProtocol(), taken);
+                : given.size() < request.formerPorts().size()
+                    ? again(request.formerPorts().get(given.size()), taken)
+                    : keepTargets && isFree(port.getProtocol(), port.getTargetPort(), taken)
+                        ? port.getTargetPort()
+                        : free(port.getProtocol(), taken);
         taken.add(number);
         given.put(target, port.toBuilder().setPublishedPort(number).build());
       } else if (port.getHostAddr().isEmpty()) {
@@ -208,6 +209,14 @@ public final class HostTaskNetwork implements TaskNetwork {
       ports.forEach(port -> taken.add(port.getPublishedPort()));
     }
     return taken;
+  }
+
+  private int again(PortConfig former, Set<Integer> taken) throws NetworkRejection {
+    var number = former.getPublishedPort();
+    if (!isFree(former.getProtocol(), number, taken)) {
+      throw new NetworkRejection("its former port " + name(former, number) + " is in use");
+    }
+    return number;
   }
 
   private int host(PortConfig port, String taskId) throws NetworkRejection {

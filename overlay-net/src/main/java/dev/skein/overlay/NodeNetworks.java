@@ -147,7 +147,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     }
   }
 
-  /// What the managers last told this node.
+  @Override
   public NetworkTable table() {
     return table;
   }

@@ -1,5 +1,6 @@
 package dev.skein.overlay;
 
+import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.PortConfig;
 import java.io.IOException;
@@ -48,6 +49,11 @@ public interface TaskNetwork {
   /// @param target the data path address of the task's new node
   default void handOver(String taskId, String migrationId, String target) throws IOException {
     detach(taskId);
+  }
+
+  /// What the managers last told this node.
+  default NetworkTable table() {
+    return NetworkTable.EMPTY;
   }
 
   /// Takes the next part of the managers' updates.

@@ -78,6 +78,7 @@ public final class WorkerNode implements AutoCloseable {
   private final NodeIngress ingress;
   private final NodeFloatingAddress floating;
   private final Tunnel tunnel;
+  private final TunnelKeyCopy tunnelKey;
   private final HostTaskNetwork hostPorts;
   private final NodeNetworks networks;
   private final InProcessGrpcServer local;
@@ -109,10 +110,12 @@ public final class WorkerNode implements AutoCloseable {
       TransferConfig transfer,
       EncryptedRecord routingStore,
       Tunnel tunnel,
+      EncryptedRecord tunnelKeyStore,
       ManagerConnector connector,
       AgentListener listener)
       throws IOException {
     this.tunnel = tunnel;
+    tunnelKey = new TunnelKeyCopy(tunnel, tunnelKeyStore);
     var address = config.address();
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
@@ -192,7 +195,11 @@ public final class WorkerNode implements AutoCloseable {
     runtimes.machines().onChange(this::describeOnceTakenOver);
     networks.tunnelPort(tunnel::port);
     networks.onChange(this::describeOnceTakenOver);
-    tunnel.onChange(this::describeOnceTakenOver);
+    tunnel.onChange(
+        () -> {
+          describeOnceTakenOver();
+          tunnelKey.update();
+        });
     volumes.onChange(this::describeOnceTakenOver);
     // Ports are tried again, and the HTTP proxy fails and recovers, between two tables.
     meter =
@@ -288,6 +295,7 @@ public final class WorkerNode implements AutoCloseable {
       made.hooks().confirmRoutingAfter(ingress::served);
       made.hooks().keepLogsIn(logs, this::configureLogs);
       made.hooks().checkDiskWith(checker::diskFails);
+      made.hooks().whenAlone(() -> blocking.execute(tunnelKey::restore));
       made.start();
     } catch (IOException e) {
       agent.future().completeExceptionally(e);
@@ -307,6 +315,7 @@ public final class WorkerNode implements AutoCloseable {
   private void received(DispatcherMessage message) {
     if (message.hasTunnel()) {
       tunnel.update(message.getTunnel());
+      blocking.execute(tunnelKey::update);
     }
     if (message.hasFloating() && !leaving) {
       floating.follow(message.getFloating());
@@ -399,12 +408,22 @@ public final class WorkerNode implements AutoCloseable {
     return agent.tasks();
   }
 
-  /// The runtimes' warnings, each with the names of the tasks and one-off containers that have it.
+  /// The warnings about tasks, each with the names of the tasks and one-off containers that have it.
   public Map<String, List<String>> taskWarnings() throws IOException {
     var tasks = tasks();
     var names = new TreeMap<String, List<String>>();
+    var sources = new ArrayList<Map<String, List<String>>>();
     for (var runtime : runtimes.all()) {
-      for (var warned : runtime.warnings().entrySet()) {
+      sources.add(runtime.warnings());
+    }
+    agent.tell(
+        present ->
+            present
+                .waitingForLeader()
+                .forEach(
+                    (id, why) -> sources.add(Map.of(id, List.of("it waits for a leader: " + why)))));
+    for (var warnings : sources) {
+      for (var warned : warnings.entrySet()) {
         var task = tasks.get(warned.getKey());
         var name =
             Networks.shortId(warned.getKey())
@@ -505,6 +524,7 @@ public final class WorkerNode implements AutoCloseable {
     engine.close();
     Threads.join(takeover);
     agent.tell(Agent::close);
+    tunnelKey.close();
     ingress.stopProbing();
     forwarder.close();
     ingress.close(leaving);

@@ -38,7 +38,12 @@ final class Replicas implements AutoCloseable {
 
   /// Describes a service with its image pinned, as the command lines do it.
   Replicas(SwarmUnderTest swarm, Duration restartDelay) throws IOException {
-    client = swarm.nodes().getFirst().client();
+    this(swarm, swarm.nodes().getFirst(), restartDelay);
+  }
+
+  /// Works like the other constructor, through a certain manager.
+  Replicas(SwarmUnderTest swarm, DevNode manager, Duration restartDelay) throws IOException {
+    client = manager.client();
     var image = swarm.sandbox().image();
     var digest = Json.text(client.object("/distribution/" + image + "/json"), "Descriptor.digest");
     spec =

@@ -159,6 +159,13 @@ public final class Workload implements AutoCloseable {
     return Duration.ofNanos(Math.max(going, longestGapNanos.getAndSet(0)));
   }
 
+  /// The changes of unknown outcome that have been sent since a time.
+  public List<RecordedOperation> inDoubtSince(long nanos) {
+    return history.operations().stream()
+        .filter(operation -> operation.isPossibleChange() && operation.invokedNanos() - nanos >= 0)
+        .toList();
+  }
+
   /// Waits for `count` more acknowledged changes.
   ///
   /// @return false on timeout

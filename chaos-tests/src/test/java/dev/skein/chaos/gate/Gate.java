@@ -40,6 +40,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -60,6 +61,9 @@ final class Gate {
 
   /// Begins the names of the clients' services, whose replicas no node can run.
   static final String WORKLOAD_PREFIX = "wl-";
+
+  private static final Set<String> LEADERS_DEATHS = Set.of("kill", "power.cut");
+  private static final String CLIENT_GAVE_UP = "did not answer within";
 
   private static final int KEYS = 50;
   private static final int ANSWER_SECONDS = 3;
@@ -364,6 +368,9 @@ final class Gate {
     if (gap.compareTo(GAP_MAX.plus(outage)) > 0) {
       matrix.problem(row, "%d ms without an acknowledged change".formatted(gap.toMillis()));
     }
+    if (row.target() == Row.Target.LEADER && LEADERS_DEATHS.contains(row.fault())) {
+      requireOutcomes(row, workload, targets.getFirst(), began);
+    }
     var hurt = targets.stream().map(LabNode::name).collect(Collectors.toCollection(TreeSet::new));
     if (StandbyRows.includes(row)) {
       // The fault chooses further workers itself.
@@ -387,6 +394,17 @@ final class Gate {
                 requests.lost().size(),
                 requests.calls()));
     alerts.awaitRecovery(targets.getFirst());
+  }
+
+  /// The surviving managers repeat each change at the next leader, and learn its outcome. The check
+  /// of the history finds a change that has happened twice. Whether a client has waited for long
+  /// enough is judged by the gap.
+  private void requireOutcomes(Row row, Workload workload, LabNode leader, long began) {
+    workload.inDoubtSince(began - TimeUnit.SECONDS.toNanos(1)).stream()
+        .filter(change -> !change.manager().equals(leader.name()))
+        .filter(change -> !change.reason().contains(CLIENT_GAVE_UP))
+        .findFirst()
+        .ifPresent(change -> matrix.problem(row, "a change is in doubt: " + change.line(began)));
   }
 
   private static String told(Call call, long began) {

@@ -9,7 +9,7 @@ import dev.skein.proto.v1.Service;
 import java.time.Duration;
 import java.util.List;
 
-/// Finds the starts of stacks that have left services stopped for long. Pure.
+/// Finds the stops and starts of stacks that wait for long. Pure.
 public final class StopStartProblems {
   /// As long as the command waits by default.
   private static final Duration PATIENCE = Duration.ofMinutes(10);
@@ -18,13 +18,29 @@ public final class StopStartProblems {
 
   public static List<Problem> of(Observation seen) {
     return seen.state().services().values().stream()
-        .filter(service -> service.getStopped() && service.getOrder().getStart())
+        .filter(Service::hasOrder)
         .filter(it -> Times.instant(it.getOrder().getSince()).plus(PATIENCE).isBefore(seen.now()))
-        .map(StopStartProblems::problem)
+        .<Problem>mapMulti(
+            (service, found) -> {
+              if (service.getStopped() && !StopStartSteps.isDown(seen.state(), service)) {
+                found.accept(notEnded(service));
+              } else if (service.getStopped() && service.getOrder().getStart()) {
+                found.accept(notStarted(service));
+              }
+            })
         .toList();
   }
 
-  private static Problem problem(Service service) {
+  private static Problem notEnded(Service service) {
+    var name = service.getSpec().getName();
+    var cause =
+        "The stop of stack %s waits for the tasks of service %s to end."
+            .formatted(service.getOrder().getStack(), name);
+    var repair = "\"skein service ps %s\" shows their nodes and errors.".formatted(name);
+    return problem(name, cause, repair);
+  }
+
+  private static Problem notStarted(Service service) {
     var name = service.getSpec().getName();
     var stack = service.getOrder().getStack();
     var cause =
@@ -33,6 +49,10 @@ public final class StopStartProblems {
     var repair =
         "\"skein stack start %s\" shows what it waits for, and \"skein service start %s\" does not wait."
             .formatted(stack, name);
+    return problem(name, cause, repair);
+  }
+
+  private static Problem problem(String name, String cause, String repair) {
     return Problems.failing(
             ProblemType.PROBLEM_TYPE_REPLICAS_FAILING, "service", name, cause, repair)
         .setService(name)

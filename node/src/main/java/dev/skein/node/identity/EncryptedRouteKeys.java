@@ -20,7 +20,7 @@ import javax.crypto.spec.HKDFParameterSpec;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The node's copy of the routes' keys, in a directory that exists only with the copy.
+/// The node's copy of the routes' keys or of the tunnel's, in a directory that exists only with it.
 ///
 /// A random key seals the copy, and a key derived from the node's private key wraps that one. Each
 /// renewal brings another private key, so each certificate has a key file of its own. The new file

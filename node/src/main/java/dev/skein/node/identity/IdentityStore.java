@@ -39,6 +39,7 @@ public final class IdentityStore {
   private final SecureRandom random = new SecureRandom();
 
   private final EncryptedRouteKeys routing;
+  private final EncryptedRouteKeys tunnelKey;
   // Null while the file is plain or still locked.
   private @Nullable Opened opened;
 
@@ -54,6 +55,7 @@ public final class IdentityStore {
     this.wrappingFile = file.resolveSibling(WRAPPING_KEY);
     this.guardsState = guardsState;
     this.routing = new EncryptedRouteKeys(file.resolveSibling("routing"), this, random);
+    this.tunnelKey = new EncryptedRouteKeys(file.resolveSibling("tunnel-key"), this, random);
   }
 
   /// The place for the node's copy of the routes' keys. It opens only with the saved identity.
@@ -61,11 +63,18 @@ public final class IdentityStore {
     return routing;
   }
 
+  /// Like [#routing], for the private key of the tunnel between nodes.
+  public EncryptedRecord tunnelKey() {
+    return tunnelKey;
+  }
+
   /// Replaces the identity durably, sealed if it has an unlock key. Only the owner can read it.
   public synchronized void save(NodeIdentity identity) throws IOException {
     routing.wrapFor(identity);
+    tunnelKey.wrapFor(identity);
     replace(identity);
     routing.keepOnly(identity);
+    tunnelKey.keepOnly(identity);
   }
 
   private void replace(NodeIdentity identity) throws IOException {
@@ -142,9 +151,10 @@ public final class IdentityStore {
     return opened != null ? opened.wrapping : WrappingKey.localFile(wrappingFile, random);
   }
 
-  /// Deletes the identity, the wrapping key and the copy of the routes' keys.
+  /// Deletes the identity, the wrapping key and the copies of other keys.
   public synchronized void delete() throws IOException {
     routing.delete();
+    tunnelKey.delete();
     Files.deleteIfExists(file);
     Files.deleteIfExists(wrappingFile);
     opened = null;

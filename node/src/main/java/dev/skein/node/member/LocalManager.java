@@ -29,10 +29,12 @@ import dev.skein.state.seal.DataKeyFile;
 import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;
 import java.io.IOException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +48,9 @@ public final class LocalManager {
   private static final long REMOVAL_NANOS = Duration.ofSeconds(10).toNanos();
   private static final long LOOK_AGAIN_NANOS = Duration.ofMillis(20).toNanos();
 
+  /// Twice what Ratis allocates for a segment of its log.
+  private static final int ROOM_BYTES = 8 << 20;
+
   private final DaemonFiles files;
   private final MembershipRecord record;
   private final NodeTls tls;
@@ -57,6 +62,7 @@ public final class LocalManager {
   private final SecureRandom random;
   private volatile @Nullable ManagerNode running;
   private volatile boolean removed;
+  private volatile String diskProblem = "";
 
   /// @param control connected to the manager while it serves
   LocalManager(
@@ -134,6 +140,32 @@ public final class LocalManager {
         state.index(),
         out -> SnapshotCodec.write(state, out));
     run(keyring, List.of());
+  }
+
+  /// Why the manager that ran here before has not started yet; empty unless it waits for its disk.
+  public String diskProblem() {
+    return diskProblem;
+  }
+
+  /// Works like [#startAgain], unless the disk refuses writes. The manager would then end the daemon
+  /// again and again, and leave the node's tasks and routes without an agent.
+  public void startAgainIfWritable() throws IOException {
+    var trial = files.root().resolve("write-trial");
+    try {
+      try {
+        Files.write(trial, new byte[ROOM_BYTES]);
+      } finally {
+        Files.deleteIfExists(trial);
+      }
+    } catch (IOException e) {
+      var reason = e instanceof FileSystemException named ? named.getReason() : e.getMessage();
+      diskProblem =
+          "this node's manager waits until %s takes writes again (%s)"
+              .formatted(files.root(), Objects.requireNonNullElse(reason, e.toString()));
+      return;
+    }
+    startAgain();
+    diskProblem = "";
   }
 
   /// Restarts the manager that ran here before.
@@ -259,6 +291,7 @@ public final class LocalManager {
   /// restore is set aside first.
   void retire() throws IOException {
     stop();
+    diskProblem = "";
     if (group.isSuperseded()) {
       SurvivingNodes.setAside(files, random);
     }

@@ -147,7 +147,7 @@ public final class LocalWorkers {
             SystemClock.NANOS);
     var worker =
         new WorkerNode(
-            config, transfer, files.identityStore().routing(), tunnel, managers, listener);
+            config, transfer, files.identityStore().routing(), tunnel, files.identityStore().tunnelKey(), managers, listener);
     names.close();
     return worker;
   }

@@ -253,6 +253,12 @@ public final class SwarmMember implements AutoCloseable {
       if (certified || identityStore.unlockKey() != null) {
         renewer.renewNow();
       }
+    } else if (!manager.diskProblem().isEmpty()) {
+      manager.startAgainIfWritable();
+      if (!manager.diskProblem().isEmpty()) {
+        throw new IOException(manager.diskProblem());
+      }
+      owner.roleMayHaveChanged();
     } else if (!certified || demoted()) {
       group.report("");
     } else if (!manager.serves()) {

@@ -28,7 +28,8 @@ public record SwarmLeaver(
   /// @throws ApiException if this is a manager and `force` is false
   public void leave(SwarmMember leaving, boolean force, Runnable stop)
       throws IOException, InterruptedException {
-    if (leaving.manager().running() != null && !force) {
+    var manager = leaving.manager();
+    if ((manager.running() != null || !manager.diskProblem().isEmpty()) && !force) {
       throw new ApiException(503, whyNotLeave(leaving.group().known().size()));
     }
     leaving.giveUp();

@@ -11,6 +11,7 @@ import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.wiring.NetworkErrors;
 import dev.skein.overlay.wiring.StaticNftTable;
 import dev.skein.overlay.wiring.Underlay;
+import dev.skein.overlay.wiring.WireGuardKey;
 import dev.skein.proto.v1.NodeTunnel;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.TunnelUpdate;
@@ -80,6 +81,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
 
   private volatile @Nullable NodeTunnel report;
   private volatile Runnable listener = () -> {};
+  private volatile @Nullable WireGuardKey ownKey;
   private volatile long hurryUntil;
   private volatile boolean closed;
 
@@ -155,6 +157,24 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   /// Sets the listener for changes of the [#report].
   public void onChange(Runnable newListener) {
     listener = newListener;
+  }
+
+  /// This node's private key, once the other nodes know it by that key.
+  public Optional<String> knownKey() {
+    return Optional.ofNullable(ownKey).filter(this::isKnown).map(WireGuardKey::privateKey);
+  }
+
+  private boolean isKnown(WireGuardKey key) {
+    return key.publicKey().equals(table.node(node.nodeId()).getKey());
+  }
+
+  /// Uses a key from before a reboot, if the other nodes still know this node by it. Blocks.
+  public synchronized void resume(String privateKey) throws IOException {
+    var earlier = WireGuardKey.of(node.host(), privateKey);
+    if (knownKey().isEmpty() && isKnown(earlier)) {
+      keys.resume(earlier, nanoTime.getAsLong());
+      wake();
+    }
   }
 
   /// For the node's description; empty while there is no tunnel.
@@ -244,6 +264,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
       repaired = works && opened ? repaired : null;
     }
     keys.describe(next);
+    ownKey = keys.present();
     Optional.ofNullable(paths).ifPresent(all -> all.describe(next, wanted, now));
     publish(next.setError(error()).build());
     return now - hurryUntil < 0 && paths != null && paths.awaitsKey() ? HURRY.toNanos() : idleNanos;
@@ -387,6 +408,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
       }
     }
     keys = new TunnelKeys();
+    ownKey = null;
     errors.forget("");
     publish(null);
   }

@@ -9,8 +9,7 @@ import java.io.IOException;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/// This node's key and its successor. Private keys are only in memory and in the link. Not
-/// thread-safe.
+/// This node's key and its successor. Not thread-safe.
 final class TunnelKeys {
 
   /// How much later than this node the others may learn of its next key.
@@ -42,6 +41,17 @@ final class TunnelKeys {
       renewAtNanos = nowNanos + NodeNetworks.KEY_PERIOD.toNanos();
     }
     return present.privateKey();
+  }
+
+  /// Null before the first [#step].
+  @Nullable WireGuardKey present() {
+    return present;
+  }
+
+  /// Goes back to an earlier key, which is replaced as soon as a leader can announce its successor.
+  void resume(WireGuardKey earlier, long nowNanos) {
+    present = earlier;
+    renewAtNanos = nowNanos;
   }
 
   boolean isRotating() {

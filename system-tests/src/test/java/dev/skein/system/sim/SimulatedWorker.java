@@ -7,6 +7,7 @@ import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.NetworksApplied;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.PortConfig;
@@ -62,6 +63,7 @@ final class SimulatedWorker {
   private final Ailments ailments;
   private final Map<String, List<String>> volumesOfTasks = new HashMap<>();
   private List<MeshService> meshOnDisk = List.of();
+  private List<MeshService> meshInUse = List.of();
   // For the checks only: tasks whose process was ever healthy.
   private final Set<String> healthy = new HashSet<>();
   private int nextPort = 40_000;
@@ -153,7 +155,7 @@ final class SimulatedWorker {
 
   /// The table by which the node's mesh and routes forward, also while its daemon is away.
   List<MeshService> mesh() {
-    return meshOnDisk;
+    return meshInUse;
   }
 
   /// Whether the task would answer a request that reached it. A database must write for that.
@@ -284,7 +286,7 @@ final class SimulatedWorker {
     leases.recover();
     var started = new TreeMap<String, TaskEvent.Started>();
     processes.forEach((task, process) -> started.put(task, process.started()));
-    perform(starting.recover(List.copyOf(disk.values()), started, time.now()));
+    perform(starting.recover(List.copyOf(disk.values()), started, NetworkUpdate.getDefaultInstance(), time.now()));
     processes.forEach(
         (task, process) -> {
           var code = process.exitCode();
@@ -562,6 +564,8 @@ final class SimulatedWorker {
         case AgentEffect.EndSession ignored -> giveUpSession();
         case AgentEffect.Run(var task, var what) -> run(task, what);
         case AgentEffect.ApplyMesh(var services) -> applyMesh(services);
+        case AgentEffect.SaveMesh(var services) -> meshOnDisk = services;
+        case AgentEffect.GoOnAlone _ -> {}
         case AgentEffect.ConfirmRouting(var answer) -> {
           if (session != null) {
             session.up(answer);
@@ -596,7 +600,7 @@ final class SimulatedWorker {
   }
 
   private void applyMesh(List<MeshService> services) {
-    meshOnDisk = services;
+    meshInUse = services;
     for (var service : services) {
       for (var endpoint : service.getEndpointsList()) {
         if (endpoint.getDraining()) {
@@ -630,7 +634,10 @@ final class SimulatedWorker {
         }
         names.forEach(volumes::write);
         var isVm = Vms.isVm(task.spec());
-        var started = started(task.assignment().getPortsList(), isVm);
+        var started =
+            task.isRestarting()
+                ? new TaskEvent.Started(1, task.status().getPortsList())
+                : started(task.assignment().getPortsList(), isVm);
         var process = new SimulatedProcess(started, task.spec(), time.now(), chance);
         admit(taskId, process, names);
         if (isVm) {

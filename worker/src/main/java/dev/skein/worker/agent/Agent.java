@@ -7,6 +7,7 @@ import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.GuestReport;
 import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.NetworksApplied;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
@@ -81,6 +82,9 @@ public final class Agent implements AutoCloseable {
   private final CompletableFuture<Void> idle = new CompletableFuture<>();
   private final CompletableFuture<Void> mayRestart = new CompletableFuture<>();
   private NodeDescription description;
+  // From the journal, until a leader has answered or the node goes on without one.
+  private @Nullable NetworkUpdate savedNetworks;
+  private volatile Map<String, String> waiting = Map.of();
   private boolean stopping;
   private volatile boolean closed;
   private volatile long turnedAtNanos;
@@ -144,7 +148,9 @@ public final class Agent implements AutoCloseable {
     }
     // The journal is newer than the runtime's record, which dates from the task's start.
     memory.tasks().forEach(task -> known.put(task.id(), task));
-    var effects = core.recover(known.values(), running, config.clock().instant());
+    savedNetworks = memory.networks();
+    var effects =
+        core.recover(known.values(), running, memory.networks(), config.clock().instant());
     // Queued until start(): the owner may not be ready for these effects yet.
     post(
         () -> {
@@ -317,6 +323,11 @@ public final class Agent implements AutoCloseable {
     return Map.copyOf(tasks);
   }
 
+  /// Why tasks that a reboot has ended wait for a leader, by id.
+  public Map<String, String> waitingForLeader() {
+    return waiting;
+  }
+
   // ---- Events
 
   /// A failed start waits for a check of the disk, so that the leader does not blame the task.
@@ -399,14 +410,15 @@ public final class Agent implements AutoCloseable {
             metrics.sessionBegan();
           }
           link.accepted(id, period);
+          savedNetworks = null;
+          waiting = Map.of();
         }
         case AgentEffect.EndSession(var reason) ->
             link.session().ifPresent(open -> open.abort(reason));
         case AgentEffect.Run(var task, var what) -> runner.run(task, what);
-        case AgentEffect.ApplyMesh(var services) -> {
-          mesh.accept(services);
-          journal.saveMesh(services);
-        }
+        case AgentEffect.ApplyMesh(var services) -> mesh.accept(services);
+        case AgentEffect.SaveMesh(var services) -> journal.saveMesh(services);
+        case AgentEffect.GoOnAlone(var obstacles) -> goOnAlone(obstacles);
         case AgentEffect.ConfirmRouting(var answer) ->
             link.session().ifPresent(open -> open.sendAfter(hooks.routingServed.get(), answer));
         case AgentEffect.SaveTask(var task) -> journal.saveTask(task);
@@ -433,6 +445,24 @@ public final class Agent implements AutoCloseable {
             leader().ifPresent(leader -> hooks.exec.accept(invitation, leader));
       }
     }
+  }
+
+  private void goOnAlone(Map<String, String> obstacles) {
+    waiting = obstacles;
+    var saved = savedNetworks;
+    if (saved == null) {
+      return;
+    }
+    savedNetworks = null;
+    LOG.warn(
+        "no leader has answered for {} s: this node goes by its last assignments",
+        LeaderlessRestarts.PATIENCE.toSeconds());
+    obstacles.forEach((id, why) -> LOG.warn("task {} waits for a leader: {}", id, why));
+    // A table that has survived in memory is at least as new.
+    if (network.table().port() == 0 && saved.getComplete()) {
+      network.update(saved, () -> {});
+    }
+    hooks.alone.run();
   }
 
   private void forgotten(String id) {
@@ -469,6 +499,7 @@ public final class Agent implements AutoCloseable {
         var applied = NetworksApplied.newBuilder().setSequence(message.getNetworks().getSequence());
         var answer = AgentMessage.newBuilder().setNetworksApplied(applied).build();
         network.update(message.getNetworks(), () -> session.send(answer));
+        journal.saveNetworks(network.table());
       }
       hooks.message.accept(message);
       if (message.hasReportRequest()) {
@@ -485,6 +516,9 @@ public final class Agent implements AutoCloseable {
           || status.getCode() == Status.Code.UNAUTHENTICATED) {
         events.add(new AgentEvent.Refused());
         listener.refused(status);
+      } else if (status.getCode() == Status.Code.ALREADY_EXISTS) {
+        // This is a copy of a node, and must not act in the place of its original.
+        events.add(new AgentEvent.Refused());
       }
     }
   }

@@ -10,10 +10,13 @@ import dev.skein.proto.v1.Assignments;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Leaving;
 import dev.skein.proto.v1.MeshDrained;
+import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.MeshWaiting;
+import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Restarting;
 import dev.skein.proto.v1.RoutingApplied;
 import dev.skein.proto.v1.SessionAccepted;
@@ -55,6 +58,7 @@ public final class AgentCore {
   private final SharedNamespaceStops joined = new SharedNamespaceStops(tasks);
   private final Set<String> timed = new HashSet<>();
   private final StatusReports reports = new StatusReports();
+  private final LeaderlessRestarts restarts = new LeaderlessRestarts();
   private final MeshView mesh;
   private final List<AgentEffect> effects = new ArrayList<>();
   private boolean accepted;
@@ -87,8 +91,13 @@ public final class AgentCore {
   ///
   /// @param known tasks from the journal, or from the metadata that the runtime keeps
   /// @param running the runtimes' started tasks by id
+  /// @param networks the table from the journal
   public List<AgentEffect> recover(
-      Collection<WorkerTask> known, Map<String, TaskEvent.Started> running, Instant now) {
+      Collection<WorkerTask> known,
+      Map<String, TaskEvent.Started> running,
+      NetworkUpdate networks,
+      Instant now) {
+    restarts.begin(networks, now);
     for (var task : known) {
       var step = TaskStateMachine.recovered(task, running.get(task.id()), now);
       keep(null, step, now);
@@ -139,6 +148,7 @@ public final class AgentCore {
   /// anything.
   public @Nullable Instant wakeAt() {
     var earliest = Times.earlier(accepted ? reports.dueAt() : null, drainedAt);
+    earliest = Times.earlier(earliest, restarts.dueAt());
     for (var id : timed) {
       var task = tasks.get(id);
       earliest = Times.earlier(earliest, task == null ? null : task.wakeAt());
@@ -175,7 +185,10 @@ public final class AgentCore {
         unconfirmedRouting = 0;
         reports.disconnected();
       }
-      case AgentEvent.Refused() -> refused = true;
+      case AgentEvent.Refused() -> {
+        refused = true;
+        restarts.end();
+      }
       case AgentEvent.OfTask(var id, var taskEvent) -> ofTask(id, taskEvent, now);
       case AgentEvent.EndpointDrained(var id) -> {
         if (mesh.letGo(id) && accepted) {
@@ -218,6 +231,9 @@ public final class AgentCore {
           drainedAt = null;
           stopNow(_ -> true, now);
         }
+        if (restarts.takeRound(now)) {
+          goOnAlone(now);
+        }
         for (var id : List.copyOf(timed)) {
           var task = tasks.get(id);
           var due = task == null ? null : task.wakeAt();
@@ -229,9 +245,27 @@ public final class AgentCore {
     }
   }
 
+  private void goOnAlone(Instant now) {
+    var waiting = new TreeMap<String, String>();
+    var missed = tasks.values().stream().filter(LeaderlessRestarts::isMissed).toList();
+    for (var task : missed) {
+      var obstacle = restarts.obstacle(task);
+      if (obstacle != null) {
+        waiting.put(task.id(), obstacle);
+      }
+    }
+    effects.add(new AgentEffect.GoOnAlone(waiting));
+    for (var task : missed) {
+      if (!waiting.containsKey(task.id())) {
+        mesh.resume(task.id());
+        keep(task, TaskStateMachine.restarted(task, now), now);
+      }
+    }
+  }
+
   private void fromManager(DispatcherMessage message, Instant now) {
     switch (message.getMessageCase()) {
-      case ACCEPTED -> accept(message.getAccepted());
+      case ACCEPTED -> accept(message.getAccepted(), now);
       case ASSIGNMENTS ->
           assign(
               takesLeaving
@@ -274,8 +308,11 @@ public final class AgentCore {
     }
   }
 
-  private void accept(SessionAccepted message) {
+  private void accept(SessionAccepted message, Instant now) {
     refused = false;
+    restarts.end();
+    // The managers take such a task for running, and would send it clients.
+    stopNow(WorkerTask::isRestarting, now);
     if (!accepted || !sessionId.equals(message.getSessionId())) {
       accepted = true;
       sessionId = message.getSessionId();
@@ -297,6 +334,7 @@ public final class AgentCore {
 
   private void leave(Leaving how) {
     stopping = true;
+    restarts.end();
     leaving = how;
     sendLeaving();
   }
@@ -363,10 +401,13 @@ public final class AgentCore {
   }
 
   private void stop(WorkerTask task, Instant now) {
-    keep(
-        task,
-        TaskStateMachine.on(task, new TaskEvent.Assigned(unwanted(task.assignment())), now),
-        now);
+    var wasWanted =
+        task.isInterrupted()
+            || (task.state() == TaskState.TASK_STATE_RUNNING && !task.isUnwanted());
+    var stopped =
+        unwanted(task.assignment()).toBuilder()
+            .setInterrupted(wasWanted && leaving != null && leaving.getShutdown());
+    keep(task, TaskStateMachine.on(task, new TaskEvent.Assigned(stopped.build()), now), now);
   }
 
   private static AssignedTask unwanted(AssignedTask assigned) {
@@ -440,7 +481,7 @@ public final class AgentCore {
     if (before == null || isWorthSaving(before, after)) {
       effects.add(new AgentEffect.SaveTask(after));
     }
-    if (before != null && isDead(before) != isDead(after) && mesh.contains(id)) {
+    if (before != null && isAway(before) != isAway(after) && mesh.contains(id)) {
       meshChanged = true;
     }
   }
@@ -455,6 +496,7 @@ public final class AgentCore {
   private static boolean isWorthSaving(WorkerTask before, WorkerTask after) {
     return before.desired() != after.desired()
         || before.gone() != after.gone()
+        || before.isInterrupted() != after.isInterrupted()
         || !before.status().getGuest().equals(after.status().getGuest())
         || !before.status().getRouteProbesList().equals(after.status().getRouteProbesList())
         || (before.state() != after.state()
@@ -465,6 +507,28 @@ public final class AgentCore {
     return TaskStates.isTerminal(task.state());
   }
 
+  private static boolean isAway(WorkerTask task) {
+    return isDead(task) || task.isRestarting();
+  }
+
+  /// Whether this node knows better than the managers' table that an endpoint can't serve.
+  private boolean isStale(MeshEndpoint endpoint) {
+    var task = tasks.get(endpoint.getTaskId());
+    // A machine that has left this node may run on another.
+    if (task == null || (task.gone() && Vms.isVm(task.spec()))) {
+      return false;
+    }
+    // A task that has started again may have another address inside the node.
+    return isAway(task)
+        || (task.isInterrupted()
+            && !innerAddresses(task.status().getPortsList())
+                .containsAll(innerAddresses(endpoint.getPortsList())));
+  }
+
+  private static List<String> innerAddresses(List<PortConfig> ports) {
+    return ports.stream().map(PortConfig::getTaskAddr).filter(at -> !at.isEmpty()).toList();
+  }
+
   private List<AgentEffect> finish(Instant now) {
     for (var orphan = joined.orphan(); orphan != null; orphan = joined.orphan()) {
       stop(orphan, now);
@@ -472,14 +536,9 @@ public final class AgentCore {
     joined.released().forEach(owner -> effects.add(new AgentEffect.Run(owner, TaskEffect.STOP)));
     if (meshChanged) {
       meshChanged = false;
-      effects.add(
-          new AgentEffect.ApplyMesh(
-              mesh.table(
-                  endpoint -> {
-                    var task = tasks.get(endpoint.getTaskId());
-                    // A machine that has left this node may run on another.
-                    return task != null && isDead(task) && !(task.gone() && Vms.isVm(task.spec()));
-                  })));
+      effects.add(new AgentEffect.ApplyMesh(mesh.table(this::isStale)));
+      // With the ended tasks, because the next agent may start them again.
+      effects.add(new AgentEffect.SaveMesh(mesh.table(_ -> false)));
     }
     if (sessionHasMesh && unconfirmedRouting != 0) {
       var applied = RoutingApplied.newBuilder().setIndex(unconfirmedRouting);

@@ -10,6 +10,7 @@ import dev.skein.worker.agent.task.TaskEffect;
 import dev.skein.worker.agent.task.WorkerTask;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// An action that the agent's core requests.
@@ -29,6 +30,15 @@ public sealed interface AgentEffect {
 
   /// Apply this table to the routing mesh.
   record ApplyMesh(List<MeshService> services) implements AgentEffect {}
+
+  /// Save this table in the journal.
+  record SaveMesh(List<MeshService> services) implements AgentEffect {}
+
+  /// No leader has answered since the daemon's start: go by the saved networks and the saved key of
+  /// the tunnel.
+  ///
+  /// @param waiting why tasks are not started again, by id
+  record GoOnAlone(Map<String, String> waiting) implements AgentEffect {}
 
   /// Send on the open session once the proxy serves the routing updates and tables so far.
   record ConfirmRouting(AgentMessage answer) implements AgentEffect {}

@@ -29,6 +29,12 @@ public final class AgentHooks {
   Consumer<WorkerTask> removal = _ -> {};
   Consumer<LogSettings> logSettings = _ -> {};
   BooleanSupplier diskFails = () -> false;
+  Runnable alone = () -> {};
+
+  /// Sets what happens when no leader has answered since the daemon's start.
+  public void whenAlone(Runnable handler) {
+    alone = handler;
+  }
 
   /// Sets the check of the disk that follows a failed start; it is used on threads that may block.
   public void checkDiskWith(BooleanSupplier fails) {

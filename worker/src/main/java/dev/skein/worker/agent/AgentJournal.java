@@ -1,7 +1,9 @@
 package dev.skein.worker.agent;
 
+import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.worker.agent.task.WorkerTask;
 import java.util.List;
 
@@ -13,11 +15,11 @@ import java.util.List;
 public interface AgentJournal extends AutoCloseable {
 
   /// An earlier agent's state; empty when there is none.
-  record Memory(List<WorkerTask> tasks, List<MeshService> mesh, ManagerList managers) {
+  record Memory(List<WorkerTask> tasks, List<MeshService> mesh, NetworkUpdate networks, ManagerList managers) {
 
     /// An empty journal.
     public static final Memory EMPTY =
-        new Memory(List.of(), List.of(), ManagerList.getDefaultInstance());
+        new Memory(List.of(), List.of(), NetworkUpdate.getDefaultInstance(), ManagerList.getDefaultInstance());
 
     public Memory {
       tasks = List.copyOf(tasks);
@@ -33,6 +35,8 @@ public interface AgentJournal extends AutoCloseable {
   void forgetTask(String taskId);
 
   void saveMesh(List<MeshService> services);
+
+  void saveNetworks(NetworkTable table);
 
   void saveManagers(ManagerList managers);
 
@@ -56,6 +60,9 @@ public interface AgentJournal extends AutoCloseable {
 
       @Override
       public void saveMesh(List<MeshService> services) {}
+
+      @Override
+      public void saveNetworks(NetworkTable table) {}
 
       @Override
       public void saveManagers(ManagerList managers) {}

@@ -5,10 +5,12 @@ import dev.skein.common.file.DurableFile;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.Threads;
+import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
+import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.worker.agent.task.WorkerTask;
 import java.io.IOException;
@@ -19,26 +21,28 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A journal in a directory: one small file for each task, one for the mesh table, one for the
-/// managers.
+/// A journal in a directory: one small file for each task, and one each for the mesh table,
+/// the networks and the managers.
 ///
 /// One virtual thread writes. Only the latest unwritten version of a file is kept, so the number of
 /// tasks bounds memory. The managers' addresses survive a power failure, because the node can't
 /// find its cluster without them. So does a table with routes, which lead to other nodes' tasks.
-/// The rest only has to survive the daemon: no task runs after a power failure. A damaged file is
-/// set aside with a warning.
+/// So does the order to stop a task, which the node might otherwise start again. A power failure
+/// may cost the last seconds of the rest. A damaged file is set aside with a warning.
 public final class FileJournal implements AgentJournal {
 
   private static final Logger LOG = LoggerFactory.getLogger(FileJournal.class);
   private static final String TASK_SUFFIX = ".task";
   private static final String MESH = "mesh";
+  private static final String NETWORKS = "networks";
   private static final String MANAGERS = "managers";
 
-  /// The pause after a write of the table, for each of its bytes: however often it changes, at most
+  /// The pause after a write of a table, for each of its bytes: however often it changes, at most
   /// 10 MB a second reach the disk.
   private static final long PAUSE_NANOS_PER_BYTE = 100;
 
@@ -48,7 +52,7 @@ public final class FileJournal implements AgentJournal {
   private final LinkedHashMap<String, Content> pending = new LinkedHashMap<>();
   private boolean closing;
 
-  private record Content(@Nullable Message message, boolean durable) {}
+  private record Content(@Nullable Supplier<Message> message, boolean durable) {}
 
   private FileJournal(Path directory) {
     this.directory = directory;
@@ -74,6 +78,7 @@ public final class FileJournal implements AgentJournal {
   public Memory read() {
     var tasks = new ArrayList<WorkerTask>();
     var mesh = new ArrayList<MeshService>();
+    var networks = NetworkUpdate.newBuilder();
     var managers = ManagerList.newBuilder();
     try (var files = Files.newDirectoryStream(directory)) {
       for (var file : files) {
@@ -83,6 +88,8 @@ public final class FileJournal implements AgentJournal {
             tasks.add(task(AssignedTask.parseFrom(ChecksummedFile.read(file))));
           } else if (name.equals(MESH)) {
             mesh.addAll(MeshUpdate.parseFrom(ChecksummedFile.read(file)).getServicesList());
+          } else if (name.equals(NETWORKS)) {
+            networks.mergeFrom(ChecksummedFile.read(file));
           } else if (name.equals(MANAGERS)) {
             managers.mergeFrom(ChecksummedFile.read(file));
           }
@@ -93,7 +100,7 @@ public final class FileJournal implements AgentJournal {
     } catch (IOException e) {
       LOG.warn("the journal {} can't be read: {}; going on without it", directory, e.getMessage());
     }
-    return new Memory(tasks, mesh, managers.build());
+    return new Memory(tasks, mesh, networks.build(), managers.build());
   }
 
   /// A task is saved as its assignment, but with the observed status and this node's desired state.
@@ -119,7 +126,7 @@ public final class FileJournal implements AgentJournal {
 
   @Override
   public void saveTask(WorkerTask task) {
-    put(task.id() + TASK_SUFFIX, new Content(content(task), false));
+    put(task.id() + TASK_SUFFIX, new Content(() -> content(task), task.isStarted() && task.isUnwanted()));
   }
 
   @Override
@@ -130,12 +137,17 @@ public final class FileJournal implements AgentJournal {
   @Override
   public void saveMesh(List<MeshService> services) {
     var table = MeshUpdate.newBuilder().setComplete(true).addAllServices(services).build();
-    put(MESH, new Content(table, services.stream().anyMatch(each -> each.getRoutesCount() > 0)));
+    put(MESH, new Content(() -> table, services.stream().anyMatch(each -> each.getRoutesCount() > 0)));
+  }
+
+  @Override
+  public void saveNetworks(NetworkTable table) {
+    put(NETWORKS, new Content(table::whole, false));
   }
 
   @Override
   public void saveManagers(ManagerList managers) {
-    put(MANAGERS, new Content(managers, true));
+    put(MANAGERS, new Content(() -> managers, true));
   }
 
   private synchronized void put(String name, Content content) {
@@ -165,25 +177,31 @@ public final class FileJournal implements AgentJournal {
       } catch (IOException e) {
         LOG.warn("{} can't be made: {}", directory, e.toString());
       }
-      batch.forEach(this::write);
-      if (batch.get(MESH) instanceof Content(Message table, var _)) {
-        LockSupport.parkNanos(table.getSerializedSize() * PAUSE_NANOS_PER_BYTE);
+      var tableBytes = 0L;
+      for (var each : batch.entrySet()) {
+        var bytes = write(each.getKey(), each.getValue());
+        tableBytes += each.getKey().endsWith(TASK_SUFFIX) ? 0 : bytes;
       }
+      LockSupport.parkNanos(tableBytes * PAUSE_NANOS_PER_BYTE);
     }
   }
 
-  private void write(String name, Content content) {
+  /// Returns the number of written bytes.
+  private int write(String name, Content content) {
     var file = directory.resolve(name);
     try {
       var message = content.message;
       if (message == null) {
         Files.deleteIfExists(file);
-      } else {
-        ChecksummedFile.write(file, message.toByteArray(), content.durable);
+        return 0;
       }
+      var bytes = message.get().toByteArray();
+      ChecksummedFile.write(file, bytes, content.durable);
+      return bytes.length;
     } catch (IOException e) {
       // Tasks go on: a full disk must not stop them.
       LOG.warn("{} can't be written: {}", file, e.getMessage());
+      return 0;
     }
   }
 

@@ -17,7 +17,7 @@ final class FirstRelease {
     }
     var mesh = completed(MeshUpdate.newBuilder().addAllServices(memory.mesh()).build());
     var tasks = memory.tasks().stream().map(FirstRelease::completed).toList();
-    return new AgentJournal.Memory(tasks, mesh.getServicesList(), managers);
+    return new AgentJournal.Memory(tasks, mesh.getServicesList(), memory.networks(), managers);
   }
 
   private static WorkerTask completed(WorkerTask saved) {

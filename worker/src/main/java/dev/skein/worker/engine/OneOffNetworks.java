@@ -65,7 +65,8 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
                   given.bridges,
                   ContainerEndpoints.linkLocal(wanted),
                   null,
-                  false));
+                  false,
+                  List.of()));
     }
     var namespace = attached.namespace();
     return new Joined(

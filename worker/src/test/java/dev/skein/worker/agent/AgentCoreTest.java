@@ -18,6 +18,7 @@ import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
+import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Restarting;
 import dev.skein.proto.v1.RoutingUpdate;
@@ -128,7 +129,7 @@ final class AgentCoreTest {
             .map(effect -> ((AgentEffect.SaveTask) effect).task())
             .toList();
     var next = new AgentCore(List.of());
-    next.recover(List.of(saved.getLast()), Map.of("vm", new TaskEvent.Started(1, List.of())), NOW);
+    next.recover(List.of(saved.getLast()), Map.of("vm", new TaskEvent.Started(1, List.of())), NetworkUpdate.getDefaultInstance(), NOW);
 
     var hello = next.hello(NodeDescription.getDefaultInstance(), "");
     assertThat(hello.getTasks(0).getStatus().getGuest()).isEqualTo(seen);
@@ -347,6 +348,7 @@ final class AgentCoreTest {
             List.of(
                 WorkerTask.idle(task("t1"), task("t1").getTask().getStatus(), TASK_STATE_RUNNING)),
             List.of(endpoint("s1", "t1")),
+            NetworkUpdate.getDefaultInstance(),
             (isFirst ? managers : managers.addNodeIds("m1")).build());
     var read = FirstRelease.completed(memory);
     assertThat(read.mesh().getFirst().getAdvertisedOnly()).isEqualTo(isFirst);
@@ -525,7 +527,7 @@ final class AgentCoreTest {
             dev.skein.proto.v1.TaskStatus.newBuilder().setState(TaskState.TASK_STATE_READY).build(),
             TASK_STATE_RUNNING);
     effects.addAll(
-        core.recover(List.of(known), Map.of("t1", new TaskEvent.Started(7, List.of())), NOW));
+        core.recover(List.of(known), Map.of("t1", new TaskEvent.Started(7, List.of())), NetworkUpdate.getDefaultInstance(), NOW));
     assertThat(stateOf("t1")).isEqualTo(TASK_STATE_RUNNING);
 
     accepted("one");

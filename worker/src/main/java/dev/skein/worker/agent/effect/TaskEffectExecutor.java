@@ -235,6 +235,9 @@ public final class TaskEffectExecutor {
   private void prepare(WorkerTask task, TaskRuntime.Fetched fetched) {
     try {
       var kind = runtime(task).kind();
+      if (task.isRestarting()) {
+        clear(task);
+      }
       // The task that this one replaces may still have its host port, or the port that its image
       // listens on.
       var attached =
@@ -364,16 +367,20 @@ public final class TaskEffectExecutor {
 
   private void remove(WorkerTask task) {
     try {
-      var runtime = runtimeOf(task);
-      if (runtime != null) {
-        beforeRemoval.accept(task);
-        runtime.remove(task.id());
-      }
-      detach(task.id());
+      clear(task);
       events.accept(task.id(), new TaskEvent.Removed());
     } catch (IOException e) {
       events.accept(task.id(), new TaskEvent.RemoveFailed(reason(e)));
     }
+  }
+
+  private void clear(WorkerTask task) throws IOException {
+    var runtime = runtimeOf(task);
+    if (runtime != null) {
+      beforeRemoval.accept(task);
+      runtime.remove(task.id());
+    }
+    detach(task.id());
   }
 
   private static Throwable unwrapped(Throwable failure) {

@@ -82,7 +82,8 @@ final class TaskSpecs {
                 // Images are made to listen where their makers chose.
                 runtime.hasImage(),
                 spec.getContainerSpec().getDnsConfig().getNameserversList())
-            .withAdvertisedOnly(task.assignment().getAdvertisedOnly());
+            .withAdvertisedOnly(task.assignment().getAdvertisedOnly())
+            .withFormerPorts(task.isRestarting() ? task.status().getPortsList() : List.of());
     if (runtime != RuntimeKind.VM) {
       return request;
     }

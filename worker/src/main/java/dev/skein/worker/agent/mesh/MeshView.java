@@ -72,12 +72,23 @@ public final class MeshView {
 
   /// Marks endpoints as draining until the managers say otherwise. Returns whether there were any.
   public boolean drain(Set<String> taskIds) {
+    return !taskIds.isEmpty() && mark(taskIds, true);
+  }
+
+  /// Undoes [#drain] for a task that starts again.
+  public void resume(String taskId) {
+    if (draining.contains(taskId)) {
+      mark(Set.of(taskId), false);
+    }
+  }
+
+  private boolean mark(Set<String> taskIds, boolean drains) {
     var any = false;
     for (var entry : services.entrySet()) {
       var service = entry.getValue().toBuilder();
       for (var endpoint : service.getEndpointsBuilderList()) {
         if (taskIds.contains(endpoint.getTaskId())) {
-          endpoint.setDraining(true);
+          endpoint.setDraining(drains);
           any = true;
         }
       }

@@ -8,6 +8,7 @@ import dev.skein.proto.v1.ContainerStatus;
 import dev.skein.proto.v1.RouteProbe;
 import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.TaskStatus;
 import dev.skein.worker.agent.health.TaskHealth;
 import dev.skein.worker.agent.task.WorkerTask.Operation;
 import java.time.Duration;
@@ -53,7 +54,7 @@ public final class TaskStateMachine {
       return new Step(move(fresh, TaskState.TASK_STATE_SHUTDOWN, "shutdown", "", now), List.of());
     }
     if (TaskStates.isBefore(TaskState.TASK_STATE_READY, observed.getState())) {
-      // The task was started here before, and a task never starts again.
+      // The task was started here before, and the node has no record of it.
       return new Step(
           move(fresh, TaskState.TASK_STATE_FAILED, "lost", "the node no longer has the task", now),
           List.of());
@@ -77,7 +78,11 @@ public final class TaskStateMachine {
   /// @param running the runtime's record of the started task, running or ended; null when there is
   ///   none
   public static Step recovered(WorkerTask known, TaskEvent.@Nullable Started running, Instant now) {
-    var saved = WorkerTask.idle(known.assignment(), known.status(), known.desired());
+    var assignment =
+        known.state() == TaskState.TASK_STATE_RUNNING && !known.isUnwanted()
+            ? known.assignment().toBuilder().setInterrupted(true).build()
+            : known.assignment();
+    var saved = WorkerTask.idle(assignment, known.status(), known.desired());
     var idle = known.gone() ? saved.withGone() : saved;
     if (TaskStates.isTerminal(idle.state())) {
       return settle(idle, now);
@@ -109,6 +114,18 @@ public final class TaskStateMachine {
         idle.withStatus(idle.status().toBuilder().setState(TaskState.TASK_STATE_ACCEPTED).build());
     // The managers may have withdrawn or replaced the task while this node was away.
     return settle(again.isUnwanted() ? again : again.withOperation(Operation.CONFIRM), now);
+  }
+
+  /// Starts a task again that has ended while the node had no leader. Its status keeps the ports.
+  public static Step restarted(WorkerTask ended, Instant now) {
+    var assignment = ended.assignment().toBuilder();
+    assignment.getTaskBuilder().setDesiredState(TaskState.TASK_STATE_RUNNING);
+    var status =
+        TaskStatus.newBuilder()
+            .setState(TaskState.TASK_STATE_ACCEPTED)
+            .addAllPorts(ended.status().getPortsList());
+    return settle(
+        WorkerTask.idle(assignment.build(), status.build(), TaskState.TASK_STATE_RUNNING), now);
   }
 
   private static boolean hasMigrated(WorkerTask task) {
@@ -191,7 +208,10 @@ public final class TaskStateMachine {
   }
 
   private static WorkerTask reassign(WorkerTask task, AssignedTask newer) {
-    var merged = task.assignment().toBuilder().setTask(newer.getTask());
+    var merged =
+        task.assignment().toBuilder()
+            .setTask(newer.getTask())
+            .setInterrupted(newer.getInterrupted());
     if (!newer.getReplica().isEmpty()) {
       merged.setReplica(newer.getReplica());
     }

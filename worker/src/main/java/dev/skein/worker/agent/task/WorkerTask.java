@@ -118,6 +118,16 @@ public record WorkerTask(
     return !TaskStates.isTerminal(state()) && (isPublished() || assignment.getPortsCount() > 0);
   }
 
+  /// See `AssignedTask.interrupted`.
+  public boolean isInterrupted() {
+    return assignment.getInterrupted();
+  }
+
+  /// Whether it has ended and begins again, because the node finds no leader.
+  public boolean isRestarting() {
+    return isInterrupted() && TaskStates.isBefore(state(), TaskState.TASK_STATE_RUNNING);
+  }
+
   /// Whether the node can forget the task.
   public boolean isForgotten() {
     return gone && !held && TaskStates.isTerminal(state());

@@ -10,6 +10,7 @@ import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.chaos.lab.LabDisk;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
+import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Programs;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
@@ -90,11 +91,13 @@ final class SmallClusterStoryTest {
 
   private static void awaitWeb(String node) throws Exception {
     for (var port : List.of(80, 8080)) {
-      var url = "http://%s:%d/".formatted(lab.node(node).address(), port);
-      Await.soon(
-          url + " answers",
-          () -> assertThat(Command.run(lab.outside().command(words("curl -s -m 3 --noproxy * -H Host:web.localhost ?", url)), Map.of()).out()).contains("hello"));
+      awaitHello(lab.outside(), "http://%s:%d/".formatted(lab.node(node).address(), port));
     }
+  }
+
+  private static void awaitHello(Namespace from, String url) throws Exception {
+    var curl = from.command(words("curl -s -m 3 --noproxy * -H Host:web.localhost ?", url));
+    Await.soon(url + " answers", () -> assertThat(Command.run(curl, Map.of()).out()).contains("hello"));
   }
 
   private static String runningTask(String service) {
@@ -142,9 +145,28 @@ final class SmallClusterStoryTest {
 
   @Test
   @Order(3)
+  void soDoesOneWhoseDiskHasTurnedReadOnly() throws Exception {
+    var m2 = lab.node("m2");
+    var readOnly = inject("disk.readonly", "m2", Map.of());
+    m2.kill();
+    m2.start();
+    assertThat(at("m2").run("node", "ls").err()).contains("Read-only file system");
+
+    skein("m1", "service update --force web");
+    awaitWeb("m2");
+
+    readOnly.end();
+    lab.await(ClusterCondition.ready(), Await.SOON);
+  }
+
+  @Test
+  @Order(4)
   void aWorkerThatRebootsWithoutALeaderServesAgain() throws Exception {
     var web = runningTask("web");
-    var caller = runningTask("caller");
+    var caller =
+        new Namespace(lab.node("w2").namespaces().orElseThrow().resolve(runningTask("caller") + ".net"));
+    var virtualIp =
+        skein("m1", "service inspect --format ? web", "{{range .Endpoint.VirtualIPs}}{{.Addr}} {{end}}").strip().replaceAll(".* ", "");
     var w1 = lab.node("w1");
     var networks = w1.namespaces().orElseThrow();
     // The journal's last seconds may be lost.
@@ -158,9 +180,7 @@ final class SmallClusterStoryTest {
 
     awaitWeb("w1");
     awaitWeb("w2");
-    Await.soon(
-        "the overlay network carries",
-        () -> assertThat(at("w2").run(words("exec ? wget -qO- -T 3 http://web/", caller)).out()).contains("hello"));
+    awaitHello(caller, "http://" + virtualIp.split("/", 2)[0]);
     assertThat(at("w1").run("doctor").out())
         .contains(
             "of db: it waits for a leader: its volume data",
@@ -189,7 +209,7 @@ final class SmallClusterStoryTest {
     Programs.output(
         "sh",
         "-c",
-        "for file in \"$0\"/*.net; do umount -l \"$file\" 2>/dev/null; done; rm -r \"$0\"",
+        "for file in \"$0\"/*; do umount -l \"$file\" 2>/dev/null; done; rm -r \"$0\"",
         networks.toString());
   }
 }

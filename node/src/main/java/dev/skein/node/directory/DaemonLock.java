@@ -3,6 +3,8 @@ package dev.skein.node.directory;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.FileSystemException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
@@ -19,9 +21,20 @@ public final class DaemonLock implements AutoCloseable {
   ///
   /// @throws IOException if another daemon holds the lock
   public static DaemonLock take(Path file) throws IOException {
-    var channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+    FileChannel channel;
+    var isReadOnly = false;
     try {
-      if (channel.tryLock() != null) {
+      channel = FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+    } catch (FileSystemException e) {
+      isReadOnly = "Read-only file system".equals(e.getReason()) && Files.exists(file);
+      if (!isReadOnly) {
+        throw e;
+      }
+      // A shared lock still meets that of a daemon that has started before the disk failed.
+      channel = FileChannel.open(file, StandardOpenOption.READ);
+    }
+    try {
+      if (channel.tryLock(0, Long.MAX_VALUE, isReadOnly) != null) {
         return new DaemonLock(channel);
       }
     } catch (OverlappingFileLockException e) {

@@ -5,10 +5,14 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ratis.RaftStorageException;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// Explains how to recover a node with unusable files, with the exact commands.
 public final class RecoveryAdvice {
+
+  private static final Pattern UNWRITABLE =
+      Pattern.compile("No space left on device|Disk quota exceeded|Read-only file system");
 
   private RecoveryAdvice() {}
 
@@ -18,6 +22,10 @@ public final class RecoveryAdvice {
   public static IOException explained(
       IOException damage, DaemonFiles files, @Nullable NodeRecord record) {
     var text = new StringBuilder(String.valueOf(damage.getMessage()));
+    if (UNWRITABLE.matcher(text).find()) {
+      text.append("\nLet ").append(files.root()).append(" take writes again, and delete none of its files.");
+      return new IOException(text.toString(), damage);
+    }
     text.append("\nNothing was changed. Put back what is missing if you still have it; else:");
     var manager = record != null && record.getRole() == NodeRole.NODE_ROLE_MANAGER;
     var id = record == null ? "ID" : record.getNodeId();

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -56,7 +57,7 @@ final class TaskLauncher {
   private final UserAccount self;
 
   /// Copies the script to the runtime's directory. Replaces it and never overwrites it, because
-  /// running shells have it open.
+  /// running shells have it open. A current script stays, so that a full disk lets the daemon start.
   TaskLauncher(LaunchTools tools, ProcessRuntimeConfig config, UserAccount self)
       throws IOException {
     this.tools = tools;
@@ -69,12 +70,16 @@ final class TaskLauncher {
     script = directory.resolve("supervise.sh");
     var next = directory.resolve("supervise.sh.next");
     Quarantine.unlessFile(script);
-    FileTree.delete(next);
     try (var source =
         Objects.requireNonNull(TaskLauncher.class.getResourceAsStream("supervise.sh"))) {
-      Files.copy(source, next);
+      var current = source.readAllBytes();
+      if (!Files.exists(script)
+          || Files.size(script) != current.length
+          || !Arrays.equals(Files.readAllBytes(script), current)) {
+        FileTree.delete(next);
+        AtomicFile.rename(Files.write(next, current), script);
+      }
     }
-    AtomicFile.rename(next, script);
   }
 
   /// The task's whole environment: the base, its own variables, and the mark that identifies its

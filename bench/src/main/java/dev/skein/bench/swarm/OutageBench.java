@@ -81,7 +81,7 @@ public final class OutageBench {
   private void measure(String row, DevNode home, Fault fault) throws IOException {
     var manager = swarm.nodes().stream().filter(node -> !node.equals(home)).findFirst().orElseThrow();
     try (var service = new Replicas(swarm, manager, Duration.ofSeconds(5));
-        var visitors = new PortVisitors(swarm.nodes(), PORT)) {
+        var visitors = new PortVisitors(swarm.hub(), swarm.nodes(), PORT)) {
       service.runFirst("sleep %d && echo ok >/tmp/index.html && httpd -h /tmp".formatted(START.toSeconds()));
       // Docker's mesh needs a kernel with IPVS.
       service.set(

@@ -3,10 +3,11 @@ package dev.skein.bench.swarm;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.cli.dev.DevNode;
 import dev.skein.common.time.RealTime;
+import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Threads;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.net.Socket;
+import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -26,21 +27,21 @@ final class PortVisitors implements AutoCloseable {
   private final Thread arrivals;
   private volatile boolean closed;
 
-  PortVisitors(List<DevNode> nodes, int port) {
+  PortVisitors(Namespace outside, List<DevNode> nodes, int port) {
     arrivals =
         Thread.startVirtualThread(
             () -> {
               while (!closed) {
                 for (var node : nodes) {
-                  Thread.startVirtualThread(() -> visit(new InetSocketAddress(node.address(), port)));
+                  Thread.startVirtualThread(() -> visit(outside, new InetSocketAddress(node.address(), port)));
                 }
                 LockSupport.parkNanos(INTERVAL.toNanos());
               }
             });
   }
 
-  private void visit(InetSocketAddress address) {
-    try (var socket = new Socket(java.net.Proxy.NO_PROXY)) {
+  private void visit(Namespace outside, InetSocketAddress address) {
+    try (var socket = outside.call(SocketChannel::open).socket()) {
       socket.connect(address, TIMEOUT_MS);
       socket.setSoTimeout(TIMEOUT_MS);
       socket.getOutputStream().write("GET / HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.US_ASCII));

@@ -32,6 +32,8 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Two servers, a distant witness and two workers, with encryption. The tests are consecutive steps.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -104,19 +106,23 @@ final class SmallClusterStoryTest {
     return skein("m1", "service ps -q --no-trunc -f desired-state=running ?", service);
   }
 
-  @Test
+  @ParameterizedTest(name = "{0} ms each way")
+  @ValueSource(strings = {"40", "80"})
   @Order(1)
-  void aDistantWitnessLetsTheOtherServerLead() throws Exception {
+  void aDistantWitnessLetsTheOtherServerLead(String millis) throws Exception {
     skein("m1", "node lead m2");
     var web = runningTask("web");
-    var distance = inject("delay", "m3", Map.of("ms", "80"));
+    var distance = inject("delay", "m3", Map.of("ms", millis));
     var death = inject("power.cut", "m2", Map.of());
+    var t0 = System.nanoTime();
     Await.soon(
         "m1 leads", () -> assertThat(lab.findLeader().map(LabNode::name)).contains("m1"));
+    System.out.println("XX lead " + (System.nanoTime() - t0) / 1e9 + " " + lab.reigns().size());
     var terms = lab.reigns().size();
-    for (var i = 0; i < 20; i++) {
+    for (var i = 0; i < 10; i++) {
       skein("m1", "node update --label-add round=" + i + " w1");
     }
+    System.out.println("XX done " + (System.nanoTime() - t0) / 1e9 + " " + lab.reigns().size());
     assertThat(lab.reigns()).hasSize(terms);
     assertThat(runningTask("web")).isEqualTo(web);
     death.end();

@@ -71,10 +71,14 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
             UnaryResponse.await(roster.note(node.getId(), older));
             throw Status.FAILED_PRECONDITION.withDescription(older).asException();
           }
+          // Before its manager starts, which would answer in the place of the former one.
+          if (!request.getRaftAddr().isEmpty()) {
+            requireOwnAddress(
+                state, node, RaftAddress.member(request.getRaftId(), request.getRaftAddr()));
+          }
           if (request.getAdd()) {
             var member = RaftAddress.member(request.getRaftId(), request.getRaftAddr());
             var rpc = RaftAddress.member(request.getRaftId(), request.getAddr());
-            requireOwnAddress(state, node, member);
             requireReachable(node, RaftDialer.dialed(member));
             requireReachable(node, rpc);
             UnaryResponse.await(roster.admit(node.getId(), rpc.address(), member));

@@ -14,6 +14,13 @@ public final class NodeNames {
         : node.getSpec().getName();
   }
 
+  /// How a command can name the node: by its id if another node has the same name.
+  public static String inCommands(ClusterState state, Node node) {
+    var name = of(node);
+    var namesakes = state.nodes().values().stream().filter(each -> of(each).equals(name)).count();
+    return namesakes > 1 ? node.getId() : name;
+  }
+
   /// The name of the node with this id, or the id if the state has no such node.
   public static String ofId(ClusterState state, String id) {
     var node = state.node(id);

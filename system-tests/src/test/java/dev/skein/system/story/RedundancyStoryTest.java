@@ -108,6 +108,12 @@ final class RedundancyStoryTest {
     var joined = CLUSTER.joinWith(m2, m1, token);
 
     assertThat(joined.out() + joined.err()).contains("skein node demote " + former);
+    Await.soon(
+        "the former manager is unreachable",
+        () ->
+            assertThat(m1.cli().ok("node", "inspect", "-f", "{{.ManagerStatus.Reachability}}", former))
+                .isEqualTo("unreachable"));
+    assertThat(problems()).contains("skein node rm " + former);
     m1.cli().ok("node", "demote", former);
     CLUSTER.awaitReady(5, 3);
   }

@@ -61,10 +61,11 @@ public final class NodeProblems {
         description.hasPlatform() ? ClusterTunnel.refusal(seen.state(), description) : null;
     var why = refusal == null ? node.getStatus().getMessage() : refusal;
     var cause = "Node %s is down%s.".formatted(name, why.isEmpty() ? "" : ": " + why);
+    var argument = NodeNames.inCommands(seen.state(), node);
     var repair =
         "Start its daemon, and run \"skein doctor\" there. If it is gone for good, run %s\"skein node rm %s\"."
             .formatted(
-                node.hasManagerStatus() ? "\"skein node demote " + name + "\" and " : "", name);
+                node.hasManagerStatus() ? "\"skein node demote " + argument + "\" and " : "", argument);
     return List.of(Problems.failing(PROBLEM_TYPE_NODE_DOWN, "node", name, cause, repair).build());
   }
 

@@ -65,7 +65,18 @@ public record AttachRequest(
       List<PortConfig> ports,
       boolean keepTargets,
       List<String> dnsServers) {
-    this(id, mode, networks, ports, keepTargets, dnsServers, List.of(), List.of(), null, false, List.of());
+    this(
+        id,
+        mode,
+        networks,
+        ports,
+        keepTargets,
+        dnsServers,
+        List.of(),
+        List.of(),
+        null,
+        false,
+        List.of());
   }
 
   /// This request for a virtual machine.
@@ -87,13 +98,33 @@ public record AttachRequest(
   /// This request with another value of [#advertisedOnly].
   public AttachRequest withAdvertisedOnly(boolean only) {
     return new AttachRequest(
-        id, mode, networks, ports, keepTargets, dnsServers, bridges, linkLocal, guest, only, formerPorts);
+        id,
+        mode,
+        networks,
+        ports,
+        keepTargets,
+        dnsServers,
+        bridges,
+        linkLocal,
+        guest,
+        only,
+        formerPorts);
   }
 
   /// This request with another value of [#formerPorts].
   public AttachRequest withFormerPorts(List<PortConfig> former) {
     return new AttachRequest(
-        id, mode, networks, ports, keepTargets, dnsServers, bridges, linkLocal, guest, advertisedOnly, former);
+        id,
+        mode,
+        networks,
+        ports,
+        keepTargets,
+        dnsServers,
+        bridges,
+        linkLocal,
+        guest,
+        advertisedOnly,
+        former);
   }
 
   /// This request of a virtual machine on the target of its migration. The task gets its ports and

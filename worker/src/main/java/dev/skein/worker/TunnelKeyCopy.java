@@ -9,10 +9,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-
 /// Keeps an encrypted copy of the key by which the other nodes know this node's end of the tunnel.
-/// A node has a new key after a reboot, and only a leader can tell the others. The copy serves while
-/// there is none. Thread-safe; methods block.
+/// A node has a new key after a reboot, and only a leader can tell the others. The copy serves
+/// while there is none. Thread-safe; methods block.
 final class TunnelKeyCopy {
   private static final Logger LOG = LoggerFactory.getLogger(TunnelKeyCopy.class);
 

@@ -408,7 +408,8 @@ public final class WorkerNode implements AutoCloseable {
     return agent.tasks();
   }
 
-  /// The warnings about tasks, each with the names of the tasks and one-off containers that have it.
+  /// The warnings about tasks, each with the names of the tasks and one-off containers that have
+  /// it.
   public Map<String, List<String>> taskWarnings() throws IOException {
     var tasks = tasks();
     var names = new TreeMap<String, List<String>>();
@@ -421,7 +422,8 @@ public final class WorkerNode implements AutoCloseable {
             present
                 .waitingForLeader()
                 .forEach(
-                    (id, why) -> sources.add(Map.of(id, List.of("it waits for a leader: " + why)))));
+                    (id, why) ->
+                        sources.add(Map.of(id, List.of("it waits for a leader: " + why)))));
     for (var warnings : sources) {
       for (var warned : warnings.entrySet()) {
         var task = tasks.get(warned.getKey());

@@ -20,8 +20,9 @@ import java.util.stream.Stream;
 @RealTime
 public final class HttpsBench {
   private static final List<String> PARTS =
-      List.of("plain", "tls", "h2", "handshake", "bulk", "routes", "change", "idle");
+      List.of("plain", "tls", "h2", "handshake", "bulk", "routes", "change", "idle", "cold");
   private static final int WARM_UP_SECONDS_MAX = 30;
+  private static final int COLD_SECONDS = 10;
   private static final int IDLE_CONNECTIONS = 10_000;
   private static final int IDLE_FROM_EACH_ADDRESS = 50;
   private static final int IDLE_WARM_UP_SECONDS = 5;
@@ -71,6 +72,10 @@ public final class HttpsBench {
     if (bench.parts.contains("idle")) {
       idle(Load.PLAIN);
       idle(Load.TLS);
+    }
+    if (bench.parts.contains("cold")) {
+      bench.cold(Load.TLS);
+      bench.cold(Load.H2);
     }
     System.exit(bench.failed ? 1 : 0);
   }
@@ -141,6 +146,25 @@ public final class HttpsBench {
       throw new IOException("there is no peer to compare with");
     }
     return proxies;
+  }
+
+  /// A new proxy under unbroken load, so that its compiler has to share the processor.
+  private void cold(Load load) throws IOException {
+    var ratios = new ArrayList<Double>();
+    for (int round = 0; round < rounds; round++) {
+      try (var site = new HttpsTestbed(1)) {
+        var skein = site.startSkein(HttpsTestbed.PROXY_PROCESSOR);
+        var peer = site.start("haproxy");
+        double before = load.measure(site, peer, seconds).rate();
+        load.apply(site, skein, COLD_SECONDS);
+        double own = load.measure(site, skein, seconds).rate();
+        ratios.add(2 * own / (before + load.measure(site, peer, seconds).rate()));
+      }
+    }
+    double median = Figures.median(ratios);
+    Figures.print(
+        "%s after %d s of full load".formatted(load, COLD_SECONDS),
+        "%.2f x haproxy  target 0.7 x: %s".formatted(median, Comparison.verdict(median >= 0.7)));
   }
 
   /// Takes a new proxy, because memory that an earlier part has freed would hide the growth.

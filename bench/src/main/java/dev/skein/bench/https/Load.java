@@ -48,6 +48,11 @@ enum Load {
     return new Sample(units / elapsed, micros / units, p99);
   }
 
+  /// Loads a proxy, and does not let it rest afterwards.
+  void apply(HttpsTestbed site, Proxy proxy, int seconds) throws IOException {
+    site.run(command(proxy, seconds));
+  }
+
   private String command(Proxy proxy, int seconds) {
     var wrk = "wrk -t1 --timeout 10 -d%d -sDIRECTORY/wrk.lua ".formatted(seconds);
     var h2load = "h2load --tls13-ciphers=TLS_AES_128_GCM_SHA256 --connect-to=" + proxy.address();

@@ -16,8 +16,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
 
-/// Measures for how long a service's only replica gives no answer, in Skein and then in a real Docker
-/// Swarm, both with their default settings.
+/// Measures for how long a service's only replica gives no answer, in Skein and then in a real
+/// Docker Swarm, both with their default settings.
 ///
 /// Arguments: rounds (1), a package's `skein` (this checkout's).
 @RealTime
@@ -51,7 +51,8 @@ public final class OutageBench {
     var skein = run(args.length > 1 ? Path.of(args[1]) : launcher, rounds);
     var docker = run(dockerd, rounds);
     SwarmBench.printHeading();
-    skein.forEach((row, own) -> SwarmBench.print(row, own, Objects.requireNonNull(docker.get(row))));
+    skein.forEach(
+        (row, own) -> SwarmBench.print(row, own, Objects.requireNonNull(docker.get(row))));
   }
 
   private static Map<String, List<Double>> run(Path launcher, int rounds) throws IOException {
@@ -79,15 +80,18 @@ public final class OutageBench {
   }
 
   private void measure(String row, DevNode home, Fault fault) throws IOException {
-    var manager = swarm.nodes().stream().filter(node -> !node.equals(home)).findFirst().orElseThrow();
+    var manager =
+        swarm.nodes().stream().filter(node -> !node.equals(home)).findFirst().orElseThrow();
     try (var service = new Replicas(swarm, manager, Duration.ofSeconds(5));
         var visitors = new PortVisitors(swarm.hub(), swarm.nodes(), PORT)) {
-      service.runFirst("sleep %d && echo ok >/tmp/index.html && httpd -h /tmp".formatted(START.toSeconds()));
+      service.runFirst(
+          "sleep %d && echo ok >/tmp/index.html && httpd -h /tmp".formatted(START.toSeconds()));
       // Docker's mesh needs a kernel with IPVS.
       service.set(
           "EndpointSpec",
           "Ports",
-          "[{\"TargetPort\": 80, \"PublishedPort\": %d, \"PublishMode\": \"host\"}]".formatted(PORT));
+          "[{\"TargetPort\": 80, \"PublishedPort\": %d, \"PublishMode\": \"host\"}]"
+              .formatted(PORT));
       setOthers(manager, home, "pause");
       service.create(1);
       setOthers(manager, home, "active");
@@ -99,7 +103,8 @@ public final class OutageBench {
     }
   }
 
-  private static void setOthers(DevNode manager, DevNode home, String availability) throws IOException {
+  private static void setOthers(DevNode manager, DevNode home, String availability)
+      throws IOException {
     try (var client = manager.client()) {
       for (var node : client.list("/nodes")) {
         if (!Json.text(node, "Description.Hostname").equals(home.name())) {
@@ -122,7 +127,10 @@ public final class OutageBench {
               .map(node -> Json.text(node, "Description.Hostname"))
               .findFirst()
               .orElseThrow();
-      return swarm.nodes().stream().filter(node -> node.name().equals(name)).findFirst().orElseThrow();
+      return swarm.nodes().stream()
+          .filter(node -> node.name().equals(name))
+          .findFirst()
+          .orElseThrow();
     }
   }
 }

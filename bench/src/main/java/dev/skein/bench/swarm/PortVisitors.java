@@ -33,7 +33,8 @@ final class PortVisitors implements AutoCloseable {
             () -> {
               while (!closed) {
                 for (var node : nodes) {
-                  Thread.startVirtualThread(() -> visit(outside, new InetSocketAddress(node.address(), port)));
+                  Thread.startVirtualThread(
+                      () -> visit(outside, new InetSocketAddress(node.address(), port)));
                 }
                 LockSupport.parkNanos(INTERVAL.toNanos());
               }
@@ -45,7 +46,8 @@ final class PortVisitors implements AutoCloseable {
       socket.connect(address, TIMEOUT_MS);
       socket.setSoTimeout(TIMEOUT_MS);
       socket.getOutputStream().write("GET / HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
-      if (new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII).endsWith("ok\n")) {
+      if (new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII)
+          .endsWith("ok\n")) {
         answers.add(System.nanoTime());
       }
     } catch (IOException e) {
@@ -56,7 +58,8 @@ final class PortVisitors implements AutoCloseable {
   /// Waits for two seconds of further answers.
   void awaitAnswers() throws IOException {
     var from = System.nanoTime();
-    LocalCluster.await("the service does not answer", () -> answers.tailSet(from).size() >= STEADY_ANSWERS);
+    LocalCluster.await(
+        "the service does not answer", () -> answers.tailSet(from).size() >= STEADY_ANSWERS);
   }
 
   /// The sum of the gaps between answers, from the last answer before a time.

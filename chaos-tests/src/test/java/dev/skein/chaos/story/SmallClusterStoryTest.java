@@ -35,7 +35,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Two servers, a distant witness and two workers, with encryption. The tests are consecutive steps.
+/// Two servers, a distant witness and two workers, with encryption. The tests are consecutive
+/// steps.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @NeedsRoot
 @ReleaseOnly(cheaper = {"LeaderlessRestartsTest", "WitnessHandOverTest"})
@@ -79,16 +80,22 @@ final class SmallClusterStoryTest {
   private static void create(String options, String node) {
     skein(
         "m1",
-        "service create -d --init --constraint node.hostname==%s --name %s ? sh -c ?".formatted(node, options),
+        "service create -d --init --constraint node.hostname==%s --name %s ? sh -c ?"
+            .formatted(node, options),
         lab.sandbox().orElseThrow().image(),
         SERVE);
   }
 
-  private static Injection inject(String name, String node, Map<String, String> options) throws IOException {
+  private static Injection inject(String name, String node, Map<String, String> options)
+      throws IOException {
     var fault = FaultCatalogue.find(name).orElseThrow();
     return fault.inject(
         new FaultTarget(
-            lab, lab.node(node), FaultCatalogue.options(fault, options), Duration.ofMinutes(10), new Random(1)));
+            lab,
+            lab.node(node),
+            FaultCatalogue.options(fault, options),
+            Duration.ofMinutes(10),
+            new Random(1)));
   }
 
   private static void awaitWeb(String node) throws Exception {
@@ -99,7 +106,8 @@ final class SmallClusterStoryTest {
 
   private static void awaitHello(Namespace from, String url) throws Exception {
     var curl = from.command(words("curl -s -m 3 --noproxy * -H Host:web.localhost ?", url));
-    Await.soon(url + " answers", () -> assertThat(Command.run(curl, Map.of()).out()).contains("hello"));
+    Await.soon(
+        url + " answers", () -> assertThat(Command.run(curl, Map.of()).out()).contains("hello"));
   }
 
   private static String runningTask(String service) {
@@ -115,8 +123,7 @@ final class SmallClusterStoryTest {
     var distance = inject("delay", "m3", Map.of("ms", millis));
     var death = inject("power.cut", "m2", Map.of());
     var t0 = System.nanoTime();
-    Await.soon(
-        "m1 leads", () -> assertThat(lab.findLeader().map(LabNode::name)).contains("m1"));
+    Await.soon("m1 leads", () -> assertThat(lab.findLeader().map(LabNode::name)).contains("m1"));
     System.out.println("XX lead " + (System.nanoTime() - t0) / 1e9 + " " + lab.reigns().size());
     var terms = lab.reigns().size();
     for (var i = 0; i < 10; i++) {
@@ -170,9 +177,15 @@ final class SmallClusterStoryTest {
   void aWorkerThatRebootsWithoutALeaderServesAgain() throws Exception {
     var web = runningTask("web");
     var caller =
-        new Namespace(lab.node("w2").namespaces().orElseThrow().resolve(runningTask("caller") + ".net"));
+        new Namespace(
+            lab.node("w2").namespaces().orElseThrow().resolve(runningTask("caller") + ".net"));
     var virtualIp =
-        skein("m1", "service inspect --format ? web", "{{range .Endpoint.VirtualIPs}}{{.Addr}} {{end}}").strip().replaceAll(".* ", "");
+        skein(
+                "m1",
+                "service inspect --format ? web",
+                "{{range .Endpoint.VirtualIPs}}{{.Addr}} {{end}}")
+            .strip()
+            .replaceAll(".* ", "");
     var w1 = lab.node("w1");
     var networks = w1.namespaces().orElseThrow();
     // The journal's last seconds may be lost.
@@ -203,7 +216,8 @@ final class SmallClusterStoryTest {
     awaitWeb("m1");
   }
 
-  /// The lab's power cut keeps the kernel's links and the files in `/run`, which a real one does not.
+  /// The lab's power cut keeps the kernel's links and the files in `/run`, which a real one does
+  /// not.
   private static void forgetKernelState(LabNode node, Path networks) throws Exception {
     assertThat(node.isIsolated()).isTrue();
     var forget =

@@ -23,7 +23,9 @@ public final class RecoveryAdvice {
       IOException damage, DaemonFiles files, @Nullable NodeRecord record) {
     var text = new StringBuilder(String.valueOf(damage.getMessage()));
     if (UNWRITABLE.matcher(text).find()) {
-      text.append("\nLet ").append(files.root()).append(" take writes again, and delete none of its files.");
+      text.append("\nLet ")
+          .append(files.root())
+          .append(" take writes again, and delete none of its files.");
       return new IOException(text.toString(), damage);
     }
     text.append("\nNothing was changed. Put back what is missing if you still have it; else:");

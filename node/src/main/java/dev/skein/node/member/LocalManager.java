@@ -147,8 +147,8 @@ public final class LocalManager {
     return diskProblem;
   }
 
-  /// Works like [#startAgain], unless the disk refuses writes. The manager would then end the daemon
-  /// again and again, and leave the node's tasks and routes without an agent.
+  /// Works like [#startAgain], unless the disk refuses writes. The manager would then end the
+  /// daemon again and again, and leave the node's tasks and routes without an agent.
   public void startAgainIfWritable() throws IOException {
     var trial = files.root().resolve("write-trial");
     try {

@@ -147,7 +147,13 @@ public final class LocalWorkers {
             SystemClock.NANOS);
     var worker =
         new WorkerNode(
-            config, transfer, files.identityStore().routing(), tunnel, files.identityStore().tunnelKey(), managers, listener);
+            config,
+            transfer,
+            files.identityStore().routing(),
+            tunnel,
+            files.identityStore().tunnelKey(),
+            managers,
+            listener);
     names.close();
     return worker;
   }

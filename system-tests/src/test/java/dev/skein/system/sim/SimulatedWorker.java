@@ -286,7 +286,9 @@ final class SimulatedWorker {
     leases.recover();
     var started = new TreeMap<String, TaskEvent.Started>();
     processes.forEach((task, process) -> started.put(task, process.started()));
-    perform(starting.recover(List.copyOf(disk.values()), started, NetworkUpdate.getDefaultInstance(), time.now()));
+    perform(
+        starting.recover(
+            List.copyOf(disk.values()), started, NetworkUpdate.getDefaultInstance(), time.now()));
     processes.forEach(
         (task, process) -> {
           var code = process.exitCode();

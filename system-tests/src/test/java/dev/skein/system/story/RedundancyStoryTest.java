@@ -111,7 +111,8 @@ final class RedundancyStoryTest {
     Await.soon(
         "the former manager is unreachable",
         () ->
-            assertThat(m1.cli().ok("node", "inspect", "-f", "{{.ManagerStatus.Reachability}}", former))
+            assertThat(
+                    m1.cli().ok("node", "inspect", "-f", "{{.ManagerStatus.Reachability}}", former))
                 .isEqualTo("unreachable"));
     assertThat(problems()).contains("skein node rm " + former);
     m1.cli().ok("node", "demote", former);

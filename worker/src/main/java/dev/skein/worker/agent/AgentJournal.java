@@ -15,11 +15,19 @@ import java.util.List;
 public interface AgentJournal extends AutoCloseable {
 
   /// An earlier agent's state; empty when there is none.
-  record Memory(List<WorkerTask> tasks, List<MeshService> mesh, NetworkUpdate networks, ManagerList managers) {
+  record Memory(
+      List<WorkerTask> tasks,
+      List<MeshService> mesh,
+      NetworkUpdate networks,
+      ManagerList managers) {
 
     /// An empty journal.
     public static final Memory EMPTY =
-        new Memory(List.of(), List.of(), NetworkUpdate.getDefaultInstance(), ManagerList.getDefaultInstance());
+        new Memory(
+            List.of(),
+            List.of(),
+            NetworkUpdate.getDefaultInstance(),
+            ManagerList.getDefaultInstance());
 
     public Memory {
       tasks = List.copyOf(tasks);

@@ -126,7 +126,9 @@ public final class FileJournal implements AgentJournal {
 
   @Override
   public void saveTask(WorkerTask task) {
-    put(task.id() + TASK_SUFFIX, new Content(() -> content(task), task.isStarted() && task.isUnwanted()));
+    put(
+        task.id() + TASK_SUFFIX,
+        new Content(() -> content(task), task.isStarted() && task.isUnwanted()));
   }
 
   @Override
@@ -137,7 +139,9 @@ public final class FileJournal implements AgentJournal {
   @Override
   public void saveMesh(List<MeshService> services) {
     var table = MeshUpdate.newBuilder().setComplete(true).addAllServices(services).build();
-    put(MESH, new Content(() -> table, services.stream().anyMatch(each -> each.getRoutesCount() > 0)));
+    put(
+        MESH,
+        new Content(() -> table, services.stream().anyMatch(each -> each.getRoutesCount() > 0)));
   }
 
   @Override

@@ -20,11 +20,10 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-
 /// Decides what a node starts again if it finds no leader after a reboot.
 ///
-/// A task starts with its former id, addresses and ports, so the other nodes' last tables lead to it,
-/// and a returning leader has nothing to replace. The node can't know what a leader has decided
+/// A task starts with its former id, addresses and ports, so the other nodes' last tables lead to
+/// it, and a returning leader has nothing to replace. The node can't know what a leader has decided
 /// meanwhile, so it only starts what may run twice. Not thread-safe: owned by the agent's core.
 public final class LeaderlessRestarts {
   /// Longer than a cluster needs to elect a leader after a power cut of all nodes.

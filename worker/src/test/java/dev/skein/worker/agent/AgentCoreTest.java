@@ -129,7 +129,11 @@ final class AgentCoreTest {
             .map(effect -> ((AgentEffect.SaveTask) effect).task())
             .toList();
     var next = new AgentCore(List.of());
-    next.recover(List.of(saved.getLast()), Map.of("vm", new TaskEvent.Started(1, List.of())), NetworkUpdate.getDefaultInstance(), NOW);
+    next.recover(
+        List.of(saved.getLast()),
+        Map.of("vm", new TaskEvent.Started(1, List.of())),
+        NetworkUpdate.getDefaultInstance(),
+        NOW);
 
     var hello = next.hello(NodeDescription.getDefaultInstance(), "");
     assertThat(hello.getTasks(0).getStatus().getGuest()).isEqualTo(seen);
@@ -527,7 +531,11 @@ final class AgentCoreTest {
             dev.skein.proto.v1.TaskStatus.newBuilder().setState(TaskState.TASK_STATE_READY).build(),
             TASK_STATE_RUNNING);
     effects.addAll(
-        core.recover(List.of(known), Map.of("t1", new TaskEvent.Started(7, List.of())), NetworkUpdate.getDefaultInstance(), NOW));
+        core.recover(
+            List.of(known),
+            Map.of("t1", new TaskEvent.Started(7, List.of())),
+            NetworkUpdate.getDefaultInstance(),
+            NOW));
     assertThat(stateOf("t1")).isEqualTo(TASK_STATE_RUNNING);
 
     accepted("one");

@@ -1,6 +1,12 @@
 package dev.skein.worker.agent;
 
-import org.junit.jupiter.params.provider.Arguments;
+import static dev.skein.proto.v1.TaskState.TASK_STATE_ASSIGNED;
+import static dev.skein.proto.v1.TaskState.TASK_STATE_FAILED;
+import static dev.skein.proto.v1.TaskState.TASK_STATE_RUNNING;
+import static dev.skein.proto.v1.TaskState.TASK_STATE_SHUTDOWN;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
+
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Assignments;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -28,15 +34,9 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
-
-import static dev.skein.proto.v1.TaskState.TASK_STATE_ASSIGNED;
-import static dev.skein.proto.v1.TaskState.TASK_STATE_FAILED;
-import static dev.skein.proto.v1.TaskState.TASK_STATE_RUNNING;
-import static dev.skein.proto.v1.TaskState.TASK_STATE_SHUTDOWN;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.tuple;
 
 final class LeaderlessRestartsTest {
   private static final PortConfig PORT =
@@ -105,7 +105,8 @@ final class LeaderlessRestartsTest {
             .setMesh(
                 MeshUpdate.newBuilder()
                     .setComplete(true)
-                    .addServices(MeshService.newBuilder().setServiceId("s").addEndpoints(endpoint))));
+                    .addServices(
+                        MeshService.newBuilder().setServiceId("s").addEndpoints(endpoint))));
     on(new AgentEvent.Disconnected());
   }
 
@@ -117,7 +118,9 @@ final class LeaderlessRestartsTest {
   private void boot() {
     prepared.clear();
     core = new AgentCore(savedMesh);
-    perform(core.recover(List.copyOf(journal.values()), Map.of(), NetworkUpdate.getDefaultInstance(), now));
+    perform(
+        core.recover(
+            List.copyOf(journal.values()), Map.of(), NetworkUpdate.getDefaultInstance(), now));
   }
 
   private void pass(Duration time) {

@@ -65,7 +65,8 @@ public final class NodeProblems {
     var repair =
         "Start its daemon, and run \"skein doctor\" there. If it is gone for good, run %s\"skein node rm %s\"."
             .formatted(
-                node.hasManagerStatus() ? "\"skein node demote " + argument + "\" and " : "", argument);
+                node.hasManagerStatus() ? "\"skein node demote " + argument + "\" and " : "",
+                argument);
     return List.of(Problems.failing(PROBLEM_TYPE_NODE_DOWN, "node", name, cause, repair).build());
   }
 

@@ -57,7 +57,8 @@ final class TaskLauncher {
   private final UserAccount self;
 
   /// Copies the script to the runtime's directory. Replaces it and never overwrites it, because
-  /// running shells have it open. A current script stays, so that a full disk lets the daemon start.
+  /// running shells have it open. A current script stays, so that a full disk lets the daemon
+  /// start.
   TaskLauncher(LaunchTools tools, ProcessRuntimeConfig config, UserAccount self)
       throws IOException {
     this.tools = tools;

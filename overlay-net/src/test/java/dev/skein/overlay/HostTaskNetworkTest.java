@@ -53,6 +53,19 @@ class HostTaskNetworkTest {
     assertThat(guarded).isEqualTo(first.ports());
   }
 
+  @Test
+  void aTaskThatStartsAgainGetsItsFormerPortsOrNone() throws NetworkRejection {
+    var ports = List.of(ingress(80, Protocol.PROTOCOL_TCP), ingress(53, Protocol.PROTOCOL_UDP));
+    var former = attach(network, "a", ports).ports();
+    var again =
+        new AttachRequest("b", AttachRequest.Mode.HOST, List.of(), ports, false, List.of())
+            .withFormerPorts(former);
+
+    assertThatThrownBy(() -> network.attach(again)).hasMessageContaining("its former port");
+    network.detach("a");
+    assertThat(network.attach(again).ports()).isEqualTo(former);
+  }
+
   private HostTaskNetwork network(long seed) {
     return new HostTaskNetwork(address, false, new Random(seed), port -> false);
   }

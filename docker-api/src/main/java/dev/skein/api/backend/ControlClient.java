@@ -112,9 +112,8 @@ public final class ControlClient {
               "Swarm is encrypted and needs to be unlocked before it can be used. Please use"
                   + " \"skein swarm unlock\" to unlock it.";
           case LOCAL_NODE_STATE_PENDING ->
-              "This node is joining or starting its part of a swarm: "
-                  + (info.getError().isEmpty() ? "try again in a moment" : info.getError())
-                  + ".";
+              "This node is joining or starting its part of a swarm: try again in a moment."
+                  + (info.getError().isEmpty() ? "" : " Cause: " + info.getError() + ".");
           case LOCAL_NODE_STATE_ERROR ->
               "This node's part of the swarm failed: "
                   + info.getError()

@@ -126,6 +126,21 @@ final class StopStartStepsTest extends StackWorld {
   }
 
   @Test
+  void aStopThatWaitsForLongIsAProblem() throws Rejection {
+    depend("web", "db", DEPENDENCY_CONDITION_STARTED);
+    deployed();
+    order(StopStartRequest.newBuilder());
+    world.settle();
+
+    var later = world.now().plusSeconds(601);
+    assertThat(StopStartProblems.of(new Observation(world.state(), Map.of(), List.of(), later)))
+        .singleElement()
+        .extracting(Problem::getCause)
+        .asString()
+        .contains("waits for the tasks of service web to end");
+  }
+
+  @Test
   void aStartFillsTheSlotsThatWereFilled() throws Rejection {
     spec("web").getModeBuilder().getReplicatedBuilder().setReplicas(2);
     deployed();

@@ -38,6 +38,14 @@ final class RecoveryAdviceTest {
   @TempDir Path root;
 
   @Test
+  void aFullDiskIsNoReasonToDeleteTheState() {
+    var full = new IOException("No space left on device");
+    assertThat(RecoveryAdvice.explained(full, new DaemonFiles(root), null))
+        .hasMessageContaining("take writes again")
+        .hasMessageNotContaining("rm -r");
+  }
+
+  @Test
   @Tag("slow")
   void eachDamagedFileIsNamedWithWhatToDo() throws Exception {
     var data = root.resolve("data");

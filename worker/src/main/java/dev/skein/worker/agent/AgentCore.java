@@ -497,6 +497,8 @@ public final class AgentCore {
     return before.desired() != after.desired()
         || before.gone() != after.gone()
         || before.isInterrupted() != after.isInterrupted()
+        // Or the next agent would take a running process for an ended task.
+        || before.isRestarting() != after.isRestarting()
         || !before.status().getGuest().equals(after.status().getGuest())
         || !before.status().getRouteProbesList().equals(after.status().getRouteProbesList())
         || (before.state() != after.state()

@@ -153,6 +153,7 @@ final class LeaderlessRestartsTest {
     pass(LeaderlessRestarts.PATIENCE);
 
     assertThat(prepared).containsExactly("t");
+    assertThat(journal.get("t").isRestarting()).isTrue();
     assertThat(core.tasks().get("t").status().getPortsList()).containsExactly(PORT);
     assertThat(servedMesh.getFirst().getEndpointsList()).isEmpty();
     start(PORT);

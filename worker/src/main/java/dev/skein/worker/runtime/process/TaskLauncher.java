@@ -71,13 +71,13 @@ final class TaskLauncher {
     script = directory.resolve("supervise.sh");
     var next = directory.resolve("supervise.sh.next");
     Quarantine.unlessFile(script);
+    FileTree.delete(next);
     try (var source =
         Objects.requireNonNull(TaskLauncher.class.getResourceAsStream("supervise.sh"))) {
       var current = source.readAllBytes();
       if (!Files.exists(script)
           || Files.size(script) != current.length
           || !Arrays.equals(Files.readAllBytes(script), current)) {
-        FileTree.delete(next);
         AtomicFile.rename(Files.write(next, current), script);
       }
     }

@@ -14,6 +14,7 @@ import dev.skein.host.process.Programs;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.TunnelEnds.End;
 import dev.skein.overlay.tunnel.Tunnel;
+import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.TunnelPeer;
@@ -229,6 +230,42 @@ class TunnelAsRootTest {
     send(first.place.host(), "2001:db8::2", 20_000);
     assertThat(isClosed(first.place.host(), "2001:db8::2", 20_000)).isTrue();
     assertThat(markers()).isZero();
+  }
+
+  @Test
+  void aRebootedNodeNeedsNoLeaderAndAWipedOneNoReboot() throws IOException {
+    var machine = ends.machine("one", "192.0.2.1/24");
+    var other = ends.machine("two", "192.0.2.2/24");
+    var first = ends.add(machine, "192.0.2.1");
+    ends.add(other, "192.0.2.2");
+    ends.turnOn();
+    echo(other, 20_000);
+
+    var key = first.tunnel.knownKey().orElseThrow();
+    first.tunnel.close();
+    machine.ip(List.of("link delete " + first.link()));
+    first.restart();
+    assertThat(first.tunnel.knownKey()).isEmpty();
+    first.tunnel.resume(key);
+    await("an echo without a leader", () -> echoes(machine, "192.0.2.2", 20_000, 100));
+
+    var former = first.link();
+    first.tunnel.close();
+    ends.remove(first);
+    var successor =
+        ends.add(
+            new Underlay(
+                machine,
+                hosts.directory,
+                first.place.nodeId() + "-new",
+                first.place.address(),
+                first.place.address(),
+                true,
+                hosts.directory));
+    ends.await(
+        "the new node's echo",
+        () -> successor.tunnel.knownKey().isPresent() && echoes(machine, "192.0.2.2", 20_000, 100));
+    assertThat(machine.run("nft", "list tables")).doesNotContain(former);
   }
 
   @ParameterizedTest

@@ -96,6 +96,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   private TunnelKeys keys = new TunnelKeys();
   private @Nullable PeerPaths paths;
   private boolean borrows;
+  private boolean hasTidied;
   private long repairAt;
   private long idleNanos;
 
@@ -136,7 +137,11 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   public synchronized void restore() throws IOException {
     if (!started.get() && Files.exists(file)) {
       try {
-        update(TunnelUpdate.parseFrom(Files.readAllBytes(file)));
+        var last = TunnelUpdate.parseFrom(Files.readAllBytes(file));
+        synchronized (sealing) {
+          stored = TunnelTable.OFF.with(last);
+        }
+        update(last);
       } catch (InvalidProtocolBufferException e) {
         throw new IOException(file + " is damaged: delete it, and the managers send it again", e);
       }
@@ -297,8 +302,15 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
 
   private void store(TunnelTable wanted) throws IOException {
     if (!wanted.equals(stored)) {
-      DurableFile.write(file, wanted.whole().toByteArray());
-      stored = wanted;
+      try {
+        DurableFile.write(file, wanted.whole().toByteArray());
+        stored = wanted;
+      } catch (IOException e) {
+        // On a full disk, the next daemon can do with former peers, but not with a former phase.
+        if (wanted.phase() != stored.phase()) {
+          throw e;
+        }
+      }
     }
   }
 
@@ -361,6 +373,11 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     }
     var all = paths == null ? new PeerPaths(node.host(), node.nodeId(), own, this::hurry) : paths;
     paths = all;
+    if (!hasTidied) {
+      // Only one daemon of a machine can have the port of the probes.
+      link.removePredecessors();
+      hasTidied = true;
+    }
     var alone = wanted.peersOf(node.nodeId()).isEmpty();
     var state = alone && resting != null ? resting : link.read();
     var announced = wanted.node(node.nodeId()).getNextKey();

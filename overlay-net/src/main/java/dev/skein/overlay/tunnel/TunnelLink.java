@@ -4,6 +4,7 @@ import dev.skein.host.net.Namespace;
 import dev.skein.model.tunnel.Tunnels;
 import dev.skein.overlay.wiring.IpArguments;
 import dev.skein.overlay.wiring.KernelSupport;
+import dev.skein.overlay.wiring.StaticNftTable;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.util.ArrayList;
@@ -11,6 +12,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -146,6 +148,26 @@ record TunnelLink(Namespace host, String name) {
     if (!words.isEmpty()) {
       words.addAll(0, List.of("wg", "set", name));
       host.run(words.toArray(String[]::new));
+    }
+  }
+
+  /// Removes the links and tables of nodes that this machine was before its data root was deleted.
+  /// They would hold the port, and drop all that comes through this link. Call it only while no
+  /// other daemon has a tunnel here.
+  void removePredecessors() throws IOException {
+    var names = new TreeSet<>(host.links());
+    host.run("nft", "list tables inet")
+        .lines()
+        .map(line -> line.replaceFirst("^table inet skein_", "").replaceFirst("_tasks$", ""))
+        .forEach(names::add);
+    for (var other : names) {
+      if (other.startsWith(Tunnels.LINK_PREFIX)
+          && other.length() == name.length()
+          && !other.equals(name)) {
+        new StaticNftTable(host, "skein_" + other + "_tasks").delete();
+        new StaticNftTable(host, "skein_" + other).delete();
+        new TunnelLink(host, other).remove();
+      }
     }
   }
 

@@ -513,12 +513,10 @@ public final class Agent implements AutoCloseable {
       events.add(new AgentEvent.Disconnected());
       logs.disconnected();
       if (status.getCode() == Status.Code.PERMISSION_DENIED
-          || status.getCode() == Status.Code.UNAUTHENTICATED) {
+          || status.getCode() == Status.Code.UNAUTHENTICATED
+          || status.getCode() == Status.Code.ALREADY_EXISTS) {
         events.add(new AgentEvent.Refused());
         listener.refused(status);
-      } else if (status.getCode() == Status.Code.ALREADY_EXISTS) {
-        // This is a copy of a node, and must not act in the place of its original.
-        events.add(new AgentEvent.Refused());
       }
     }
   }

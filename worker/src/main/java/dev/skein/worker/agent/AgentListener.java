@@ -20,8 +20,8 @@ public interface AgentListener {
   /// The leader asks for this node's findings or files, and takes them on this channel.
   default void reportWanted(ReportRequest request, Channel leader) {}
 
-  /// A manager refused this node: its certificate is not valid, or it is no longer a member. The
-  /// agent keeps trying.
+  /// A manager refused this node: its certificate is not valid, it is no longer a member, or it is
+  /// a copy of another. The agent keeps trying.
   default void refused(Status status) {}
 
   /// The leader asks for a step of an upgrade, and repeats that until it is done.

@@ -62,8 +62,9 @@ final class NodeListCommand {
   private static String conditionLine(JsonElement node, JsonElement condition) {
     return UserText.oneLine(
         Json.text(node, "Description.Hostname")
-            + (Json.at(condition, "Until") == null ? ": " : ": until a moment ago, ")
-            + Json.text(condition, "Message"));
+            + ": "
+            + Json.text(condition, "Message")
+            + (Json.at(condition, "Until") == null ? "" : " (ended a moment ago)"));
   }
 
   private static Listing<JsonElement> listing(JsonObject info) {

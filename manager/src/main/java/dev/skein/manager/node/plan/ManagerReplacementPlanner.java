@@ -7,7 +7,6 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
-import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ManagerReplacement;
 import dev.skein.proto.v1.Node;
@@ -17,7 +16,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 
-/// Lets the autopilot replace a manager that has been down for long. It promotes a worker first,
+/// Lets the autopilot replace a manager that has failed for long. It promotes a worker first,
 /// and demotes the dead manager only when that worker votes, so a failed promotion leaves the
 /// managers as they were. It changes only the nodes' specs, as an admin would, and removes no node.
 public final class ManagerReplacementPlanner implements Planner {
@@ -49,8 +48,8 @@ public final class ManagerReplacementPlanner implements Planner {
     var hasFailed = !last.getError().isEmpty();
     var dead =
         state.managers().stream()
-            .filter(NodeStates::isDown)
-            .min(Comparator.comparing(node -> Times.instant(node.getStatus().getSince())));
+            .filter(node -> Autopilot.failedSince(node).isPresent())
+            .min(Comparator.comparing(node -> Autopilot.failedSince(node).orElseThrow()));
     var successor =
         Autopilot.candidates(state).stream()
             .min(
@@ -60,7 +59,7 @@ public final class ManagerReplacementPlanner implements Planner {
     if (dead.isEmpty() || successor.isEmpty()) {
       return;
     }
-    var from = Times.instant(dead.get().getStatus().getSince());
+    var from = Autopilot.failedSince(dead.get()).orElseThrow();
     if (hasFailed && Times.instant(last.getEndedAt()).isAfter(from)) {
       from = Times.instant(last.getEndedAt());
     }

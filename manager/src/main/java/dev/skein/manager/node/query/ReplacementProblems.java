@@ -2,6 +2,7 @@ package dev.skein.manager.node.query;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.node.state.Autopilot;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.model.node.NodeStates;
@@ -21,10 +22,11 @@ public final class ReplacementProblems {
     var state = seen.state();
     var replacement = state.clusterOrEmpty().getManagerReplacement();
     var former = state.node(replacement.getFormerNodeId());
+    var endedAt = Times.instant(replacement.getEndedAt());
     if (former == null
         || !replacement.hasEndedAt()
-        || !NodeStates.isDown(former)
-        || Times.instant(replacement.getEndedAt()).plus(SHOWN).isBefore(seen.now())) {
+        || Autopilot.failedSince(former).filter(since -> !since.isAfter(endedAt)).isEmpty()
+        || endedAt.plus(SHOWN).isBefore(seen.now())) {
       return List.of();
     }
     var name = NodeNames.of(former);
@@ -34,13 +36,16 @@ public final class ReplacementProblems {
         hasFailed
             ? "The autopilot could not replace the manager %s with %s: %s."
                 .formatted(name, successor, replacement.getError())
-            : "The autopilot has promoted %s, and has demoted the manager %s, which is down."
-                .formatted(successor, name);
+            : "The autopilot has promoted %s, and has demoted the manager %s, %s."
+                .formatted(
+                    successor,
+                    name,
+                    NodeStates.isDown(former) ? "which is down" : "whose disk takes no writes");
     var repair =
         hasFailed
             ? "Run \"skein doctor\" on %s. The autopilot tries again.".formatted(successor)
             : "If %s returns, it is a worker. If it is gone for good, run \"skein node rm %s\"."
-                .formatted(name, name);
+                .formatted(name, NodeNames.inCommands(state, former));
     var type = ProblemType.PROBLEM_TYPE_MANAGER_REPLACED;
     return List.of(Problems.degraded(type, "cluster", name, cause, repair).build());
   }

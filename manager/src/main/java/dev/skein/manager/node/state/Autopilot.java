@@ -8,10 +8,13 @@ import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeLabels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodePart;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 
 /// The autopilot's settings, and the workers that it may promote. Pure.
 public final class Autopilot {
@@ -49,14 +52,27 @@ public final class Autopilot {
         .toList();
   }
 
+  /// Since when a node has been down, or has had a disk on which a manager can't work.
+  public static Optional<Instant> failedSince(Node node) {
+    if (NodeStates.isDown(node)) {
+      return Optional.of(Times.instant(node.getStatus().getSince()));
+    }
+    return NodeConditions.acute(node).stream()
+        .filter(condition -> condition.getType() == NodePart.NODE_PART_DISK)
+        .map(condition -> Times.instant(condition.getSince()))
+        .findFirst();
+  }
+
   /// What a user must do so that the autopilot replaces dead managers; empty if nothing.
   public static String advice(ClusterState state) {
     if (isOn(state) && !candidates(state).isEmpty()) {
       return "";
     }
-    return " %s a worker with the label %s replaces a dead manager."
-        .formatted(
-            isOn(state) ? "With the autopilot," : "After \"skein swarm update --autopilot\",",
-            NodeLabels.PROMOTABLE);
+    return (isOn(state)
+            ? " The autopilot needs a healthy worker with a label: \"skein node update --label-add"
+                  + " %s=true NODE\"."
+            : " After \"skein swarm update --autopilot\", a worker with the label %s replaces a"
+                  + " dead manager.")
+        .formatted(NodeLabels.PROMOTABLE);
   }
 }

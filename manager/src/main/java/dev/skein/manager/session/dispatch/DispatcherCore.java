@@ -117,7 +117,13 @@ public final class DispatcherCore {
     if (problem != null) {
       return refuse(session, Status.Code.INVALID_ARGUMENT, problem, now);
     }
-    var copy = heartbeats.refusalOfCopy(node, hello.getAddr(), now);
+    var earlier = sessions.of(nodeId);
+    // A copy claims its original's address until it has noticed that it has another.
+    var claimsAddress =
+        earlier != null
+            && hello.getAddr().equals(node.getStatus().getAddr())
+            && heartbeats.isElsewhere(node, source);
+    var copy = heartbeats.refusalOfCopy(node, claimsAddress ? source : hello.getAddr(), now);
     if (copy != null) {
       return refuse(session, Status.Code.ALREADY_EXISTS, copy, now);
     }
@@ -133,7 +139,6 @@ public final class DispatcherCore {
       described(nodeId, hello.getDescription());
       return refuse(session, Status.Code.INVALID_ARGUMENT, refusal, now);
     }
-    var earlier = sessions.of(nodeId);
     if (earlier != null) {
       end(earlier, Status.Code.ABORTED, "the node has opened another session", now);
     }

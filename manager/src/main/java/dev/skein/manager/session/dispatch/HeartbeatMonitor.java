@@ -90,6 +90,7 @@ final class HeartbeatMonitor {
     private @Nullable String copyAddr;
     private @Nullable Instant heardAt;
     private String seenAddr = "";
+    private String source = "";
     // End of the quota used up by opened sessions, a heartbeat period each.
     private Instant sharedUntil = Instant.MIN;
     private boolean judged;
@@ -188,6 +189,7 @@ final class HeartbeatMonitor {
     returningUntil = Collections.min(List.of(now.plus(timing.lull()), returnsEndBy));
     entry.addr = addr;
     entry.heardAt = now;
+    entry.source = source;
     entry.seenAddr = NumericAddress.parse(source).equals(NumericAddress.parse(addr)) ? "" : source;
     entry.unknownAt = null;
     entry.shuttingDown = false;
@@ -204,6 +206,15 @@ final class HeartbeatMonitor {
       entry.heardAt = now;
       entry.postponed = 0;
     }
+  }
+
+  /// Whether a session from this address comes from elsewhere than the node's present one.
+  boolean isElsewhere(Node node, String source) {
+    var entry = entries.get(node.getId());
+    return entry != null
+        && !source.isEmpty()
+        && !entry.source.isEmpty()
+        && !source.equals(entry.source);
   }
 
   /// Returns why a hello from this address comes from [a copy][NodeCopies] of the node, or null.

@@ -6,9 +6,12 @@ import dev.skein.manager.node.query.ReplacementProblems;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeLabels;
 import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAilment;
+import dev.skein.proto.v1.NodePart;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Problem;
@@ -84,6 +87,25 @@ class ManagerReplacementPlannerTest {
     assertThat(wantedManagers()).containsExactly("m1", "m2", "w2");
     assertThat(world.state().node("m3")).isNotNull();
     assertThat(told()).singleElement().asString().contains("promoted w2", "demoted the manager m3");
+  }
+
+  @Test
+  void aManagerWhoseDiskStaysFullIsReplacedToo() {
+    var full =
+        NodeConditions.of(
+            NodePart.NODE_PART_DISK, NodeAilment.NODE_AILMENT_FULL, "its disk is full");
+    world.node(
+        "m3",
+        node -> {
+          node.getStatusBuilder().setState(NodeState.NODE_STATE_READY);
+          node.getDescriptionBuilder().getChecksBuilder().addConditions(full);
+          return node;
+        });
+    autopilot().pass(DUE.plusSeconds(1));
+    world.node("w2", ManagerReplacementPlannerTest::asManager).settle();
+
+    assertThat(wantedManagers()).containsExactly("m1", "m2", "w2");
+    assertThat(told()).singleElement().asString().contains("m3, whose disk takes no writes");
   }
 
   @Test

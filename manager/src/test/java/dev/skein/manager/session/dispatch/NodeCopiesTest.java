@@ -39,6 +39,16 @@ class NodeCopiesTest {
   }
 
   @Test
+  void aCopyThatStillClaimsTheOriginalsAddressIsRefusedToo() {
+    world.source = DispatchWorld.addressOf("w1");
+    var present = world.open("w1");
+    world.source = OTHER;
+
+    assertThat(world.ended.get(world.open("w1")).getCode()).isEqualTo(Status.Code.ALREADY_EXISTS);
+    assertThat(world.ended).doesNotContainKey(present);
+  }
+
+  @Test
   void theOriginalStaysAndTheCopyIsNamedUntilItGivesUp() {
     assertThat(isRefused()).isTrue();
     world.pass(Duration.ofSeconds(4), original);

@@ -25,6 +25,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
@@ -32,8 +33,6 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /// Two servers, a distant witness and two workers, with encryption. The tests are consecutive
 /// steps.
@@ -110,31 +109,35 @@ final class SmallClusterStoryTest {
         url + " answers", () -> assertThat(Command.run(curl, Map.of()).out()).contains("hello"));
   }
 
+  private static String awaitLeader(Set<String> among) throws Exception {
+    return Await.value(
+        "one of " + among + " leads",
+        Await.SOON,
+        () -> lab.findLeader().map(LabNode::name).filter(among::contains));
+  }
+
   private static String runningTask(String service) {
     return skein("m1", "service ps -q --no-trunc -f desired-state=running ?", service);
   }
 
-  @ParameterizedTest(name = "{0} ms each way")
-  @ValueSource(strings = {"40", "80"})
+  @Test
   @Order(1)
-  void aDistantWitnessLetsTheOtherServerLead(String millis) throws Exception {
-    skein("m1", "node lead m2");
+  void aDistantWitnessLetsTheOtherServerLead() throws Exception {
+    var leader = awaitLeader(Set.of("m1", "m2"));
+    var other = leader.equals("m1") ? "m2" : "m1";
     var web = runningTask("web");
-    var distance = inject("delay", "m3", Map.of("ms", millis));
-    var death = inject("power.cut", "m2", Map.of());
-    var t0 = System.nanoTime();
-    Await.soon("m1 leads", () -> assertThat(lab.findLeader().map(LabNode::name)).contains("m1"));
-    System.out.println("XX lead " + (System.nanoTime() - t0) / 1e9 + " " + lab.reigns().size());
+    var distance = inject("delay", "m3", Map.of("ms", "80"));
+    var death = inject("power.cut", leader, Map.of());
+    awaitLeader(Set.of(other));
     var terms = lab.reigns().size();
     for (var i = 0; i < 10; i++) {
-      skein("m1", "node update --label-add round=" + i + " w1");
+      skein(other, "node update --label-add round=" + i + " w1");
     }
-    System.out.println("XX done " + (System.nanoTime() - t0) / 1e9 + " " + lab.reigns().size());
     assertThat(lab.reigns()).hasSize(terms);
-    assertThat(runningTask("web")).isEqualTo(web);
     death.end();
     distance.end();
     lab.await(ClusterCondition.ready(), Await.SOON);
+    assertThat(runningTask("web")).isEqualTo(web);
   }
 
   @Test

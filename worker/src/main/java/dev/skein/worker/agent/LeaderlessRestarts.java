@@ -16,7 +16,6 @@ import dev.skein.worker.agent.task.WorkerTask;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
-import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -100,11 +99,13 @@ public final class LeaderlessRestarts {
     if (container.hasNamespaceOwners()) {
       return "it joins another task's namespaces";
     }
-    return task.assignment().getTask().getAttachmentsList().stream()
-        .map(attachment -> obstacle(networks.get(attachment.getNetworkId())))
-        .filter(Objects::nonNull)
-        .findFirst()
-        .orElse(null);
+    for (var attachment : task.assignment().getTask().getAttachmentsList()) {
+      var obstacle = obstacle(networks.get(attachment.getNetworkId()));
+      if (obstacle != null) {
+        return obstacle;
+      }
+    }
+    return null;
   }
 
   private static @Nullable String obstacle(@Nullable Network network) {

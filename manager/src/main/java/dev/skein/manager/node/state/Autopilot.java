@@ -70,9 +70,9 @@ public final class Autopilot {
     }
     return (isOn(state)
             ? " The autopilot needs a healthy worker with a label: \"skein node update --label-add"
-                  + " %s=true NODE\"."
+                + " %s=true NODE\"."
             : " After \"skein swarm update --autopilot\", a worker with the label %s replaces a"
-                  + " dead manager.")
+                + " dead manager.")
         .formatted(NodeLabels.PROMOTABLE);
   }
 }

@@ -263,7 +263,7 @@ public final class ManagerNode implements AutoCloseable {
                 store, mutations, questions, config.nodeId(), ids, config.clock()),
             new ClusterVolumeService(
                 store, mutations, questions, dispatcher::volumeProgress, ids, config.clock()),
-            new LeaseService(store),
+            new LeaseService(store, config.clock()),
             new NodeCheckService(raft, reports, config.clock()),
             new CertificateAuthorityService(
                 store, raft::isLeader, leader, config.clock(), config.random()),

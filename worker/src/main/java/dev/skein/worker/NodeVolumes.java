@@ -1,5 +1,7 @@
 package dev.skein.worker;
 
+
+import dev.skein.host.libc.XxHash;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;
 import dev.skein.model.task.TaskStates;
@@ -25,18 +27,22 @@ import dev.skein.worker.volume.checkpoint.NodeCheckpoints;
 import dev.skein.worker.volume.copy.RsyncCopier;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.ExpiredCopySweeper;
+import dev.skein.worker.volume.job.HandOverWait;
 import dev.skein.worker.volume.job.VmMigrator;
 import dev.skein.worker.volume.job.VolumeJobExecutor;
 import dev.skein.worker.volume.job.VolumeQueryHandler;
 import dev.skein.worker.volume.lease.NodeLeases;
 import dev.skein.worker.volume.restic.ResticBackups;
 import dev.skein.worker.volume.round.RoundCopier;
+import dev.skein.worker.volume.round.RoundMover;
 import dev.skein.worker.volume.round.StandbyImageFetcher;
 import dev.skein.worker.volume.store.DiscardedDisks;
 import dev.skein.worker.volume.store.VolumeGuard;
 import dev.skein.worker.volume.store.VolumeStaging;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
+import java.time.Duration;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -44,6 +50,8 @@ import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
@@ -56,10 +64,15 @@ final class NodeVolumes implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(NodeVolumes.class);
   private static final Pattern ANONYMOUS_NAME = Pattern.compile("[0-9a-f]{64}");
 
+  private static final Duration HAND_OVER_POLL = Duration.ofMillis(50);
+
   private final LeaderCalls leader;
   private final VolumeStore store;
   private final VolumeGuard guard;
+  private final String nodeId;
+  private final InstantSource clock;
   private final NodeLeases leases;
+  private final RoundCopier rounds;
   private final VolumeJobExecutor site;
   private final VolumeQueryHandler questions;
   private final VolumeWatcher watcher;
@@ -92,12 +105,15 @@ final class NodeVolumes implements AutoCloseable {
     var staging = staging(config, containers, runtimes.machines()::runs);
     Function<VolumeJob, VolumeFreezer> freezers =
         job -> new VolumeFreezer(containers, runtimes.machines(), job, config.clock());
+    nodeId = config.nodeId();
+    clock = config.clock();
+    rounds = new RoundCopier(transfers, staging, leases, freezers);
     var parts =
         new VolumeJobExecutor.Parts(
             config.nodeId(),
             staging,
-            new RsyncCopier(transfers, config.directory()),
-            new RoundCopier(transfers, staging, leases, freezers),
+            new RoundMover(rounds, new RsyncCopier(transfers, config.directory()), clock),
+            rounds,
             leases,
             migrator,
             new ResticBackups(
@@ -218,7 +234,8 @@ final class NodeVolumes implements AutoCloseable {
       LOG.debug("the disks are described as before", e);
     }
     description.addAllKeptDisks(disks).addAllKeptDisks(unkept);
-    describe(description, "rsync", "move");
+    description.setHasRounds(XxHash.isAvailable());
+    describe(description, "rsync", XxHash.isAvailable() ? "move to or from older nodes" : "move");
     describe(description, "restic", "be backed up or restored");
   }
 
@@ -261,6 +278,28 @@ final class NodeVolumes implements AutoCloseable {
     } catch (IOException e) {
       LOG.debug("the volumes can't be listed", e);
       return false;
+    }
+  }
+
+  NodeLeases leases() {
+    return leases;
+  }
+
+  /// Waits until the standbys have taken the volumes over or have their last rounds. Call it when
+  /// the tasks have ended, because the machine shuts down.
+  void awaitHandOver(BooleanSupplier isConnected) {
+    var wait = new HandOverWait(nodeId, clock.instant());
+    var sent = rounds.watchRounds();
+    var pending = wait.pending(site.orders(), sent.get());
+    if (!pending.isEmpty()) {
+      LOG.info("waiting until the standby has all of volume {}", String.join(", ", pending));
+    }
+    while (!wait.isOver(site.orders(), sent.get(), isConnected.getAsBoolean(), clock.instant())) {
+      LockSupport.parkNanos(HAND_OVER_POLL.toNanos());
+    }
+    pending = wait.pending(site.orders(), sent.get());
+    if (!pending.isEmpty()) {
+      LOG.warn("shutting down without a hand-over of volume {}", String.join(", ", pending));
     }
   }
 

@@ -2,6 +2,7 @@ package dev.skein.worker;
 
 import dev.skein.common.time.Backoff;
 import dev.skein.common.time.Times;
+import dev.skein.host.file.DiskSpace;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeVolumeNames;
@@ -32,6 +33,7 @@ final class VolumeWatcher implements AutoCloseable {
   private final ContainerRuntime containers;
   private final Semaphore changes = new Semaphore(0);
   private volatile @Nullable NodeVolumeNames names;
+  private volatile long room = -1;
   private volatile boolean closed;
 
   VolumeWatcher(ContainerRuntime containers) {
@@ -64,6 +66,9 @@ final class VolumeWatcher implements AutoCloseable {
     if (present != null) {
       description.setVolumes(present);
     }
+    if (room >= 0) {
+      description.setVolumeRoom(room);
+    }
   }
 
   private void watch(Agent agent, Runnable changed) {
@@ -93,11 +98,28 @@ final class VolumeWatcher implements AutoCloseable {
       var before = names;
       var after = VolumeInventory.of(containers.volumes());
       names = after;
-      return !after.equals(before);
+      var hasOtherRoom = measureRoom();
+      return hasOtherRoom || !after.equals(before);
     } catch (IOException e) {
       LOG.debug("the volumes can't be listed", e);
       return false;
     }
+  }
+
+  /// Each new figure is a commit, so the figure follows only large changes, and it leaves 0 only for
+  /// a tenth of the reserve.
+  ///
+  /// @return whether it has changed
+  private boolean measureRoom() throws IOException {
+    var disk = containers.volumes().fileStore();
+    var reserve = DiskSpace.reserve(disk);
+    var now = Math.max(0, disk.getUsableSpace() - reserve);
+    var step = Math.max(room / 4, reserve / 10);
+    if (room >= 0 && (now == 0 ? room == 0 : Math.abs(now - room) <= step)) {
+      return false;
+    }
+    room = now;
+    return true;
   }
 
   /// Each task in a replica's history may have a volume, and the newest one that has run counts.

@@ -491,9 +491,12 @@ public final class WorkerNode implements AutoCloseable {
     if (present == null) {
       return false;
     }
+    // The whole cluster may shut down, and a task must not be frozen while it stops.
+    volumes.leases().prepareStop();
     var oneOffs = Thread.ofVirtual().name("one-off-stop").start(engine::stopAll);
     var ended = present.shutDown();
     oneOffs.join();
+    volumes.awaitHandOver(present::isConnected);
     // Nothing is left to serve, and the HTTP proxy must not outlive this daemon.
     leaving = true;
     return ended;
@@ -503,7 +506,9 @@ public final class WorkerNode implements AutoCloseable {
   public void announceRestart() throws InterruptedException {
     var present = agent.present();
     if (present != null && !leaving) {
+      volumes.leases().prepareStop();
       present.announceRestart();
+      volumes.leases().awaitLongLeases();
     }
   }
 

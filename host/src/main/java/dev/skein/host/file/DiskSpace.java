@@ -32,10 +32,14 @@ public record DiskSpace(Supply bytes, Supply inodes) {
     }
   }
 
-  /// Whether a copy of so many bytes would leave the tasks their reserve: a tenth of the disk, or
-  /// 10 GiB if that is less.
+  /// The bytes that copies leave free for the tasks: a tenth of the disk, or 10 GiB if that is less.
+  public static long reserve(FileStore disk) throws IOException {
+    return Math.min(disk.getTotalSpace() / 10, RESERVE_MAX);
+  }
+
+  /// Whether a copy of so many bytes would leave the tasks their [#reserve].
   public static boolean keepsReserve(FileStore disk, long bytes) throws IOException {
-    return disk.getUsableSpace() - bytes >= Math.min(disk.getTotalSpace() / 10, RESERVE_MAX);
+    return disk.getUsableSpace() - bytes >= reserve(disk);
   }
 
   /// Whether so many further files would leave a tenth of the inodes free.

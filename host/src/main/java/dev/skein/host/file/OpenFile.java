@@ -17,9 +17,11 @@ public final class OpenFile implements Closeable {
   private static final int SEEK_END = 2;
   private static final int SEEK_DATA = 3;
   private static final int ENXIO = 6;
+  private static final int WAIT_AND_WRITE = 1 | 2;
   private static final int WAIT_WRITE_AND_WAIT = 1 | 2 | 4;
   private static final int FICLONERANGE = 0x4020940d;
   private static final int RWF_NOWAIT = 8;
+  private static final int FADV_DONTNEED = 4;
 
   private final int descriptor;
 
@@ -49,6 +51,16 @@ public final class OpenFile implements Closeable {
       var vector = arena.allocateFrom(ValueLayout.JAVA_LONG, arena.allocate(1).address(), 1);
       return Libc.attempt("preadv2", descriptor, vector, 1, offset, RWF_NOWAIT) >= 0;
     }
+  }
+
+  /// Drops a range from the page cache, so that the next read asks the disk. Dirty pages stay.
+  public void forget(long offset, long length) {
+    var _ = Libc.attempt("posix_fadvise", descriptor, offset, length, FADV_DONTNEED);
+  }
+
+  /// Waits for the pages that are on their way to the disk, and hands it the dirty ones.
+  public void beginWriteOut() throws SystemCallException {
+    Libc.call("sync_file_range", descriptor, 0, 0, WAIT_AND_WRITE);
   }
 
   /// Hands the dirty pages to the disk, and waits for it. They are clean afterwards, but need not

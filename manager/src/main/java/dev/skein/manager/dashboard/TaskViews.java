@@ -9,6 +9,7 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -105,6 +106,9 @@ record TaskViews(ViewContext context) {
     }
     if (context.isLost(task)) {
       return "its node is down";
+    }
+    if (VolumeStandbys.isFenced(context.state, task)) {
+      return "is frozen, because the lease of its standby has run out";
     }
     if (!TaskStates.wantsToRun(task)) {
       return "is stopping";

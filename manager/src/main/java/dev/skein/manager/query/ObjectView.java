@@ -11,6 +11,7 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.manager.tunnel.state.TunnelProgress;
 import dev.skein.manager.vm.state.GuestSilence;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
@@ -133,6 +134,9 @@ public final class ObjectView {
   /// task that should run.
   public Task task(Task task) {
     var explained = GuestSilence.shown(state, waitReasons.explained(task));
+    if (VolumeStandbys.isFenced(state, task)) {
+      explained = explained.toBuilder().setFenced(true).build();
+    }
     var shown = desired(task);
     return shown == task.getDesiredState()
         ? explained
@@ -223,7 +227,9 @@ public final class ObjectView {
         continue;
       }
       var observed = task.getStatus().getState();
-      if (observed == TaskState.TASK_STATE_RUNNING && !isOnLostNode(task)) {
+      if (observed == TaskState.TASK_STATE_RUNNING
+          && !isOnLostNode(task)
+          && !VolumeStandbys.isFenced(state, task)) {
         running++;
       } else if (present && observed == TaskState.TASK_STATE_COMPLETE) {
         completed++;

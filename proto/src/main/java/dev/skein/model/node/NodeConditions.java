@@ -7,6 +7,7 @@ import dev.skein.proto.v1.NodePart;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Says what a node's conditions mean for its tasks. Pure.
 public final class NodeConditions {
@@ -33,12 +34,23 @@ public final class NodeConditions {
   /// Whether the node's running replicas serve nobody, or will soon stop serving. A full disk does
   /// not count, because the replica that has filled it would fill the next node's too.
   public static boolean failsReplicas(Node node) {
-    return isUnreached(node)
-        || has(
-            node,
-            each ->
-                each.getType() == NodePart.NODE_PART_DISK
-                    && each.getReason() != NodeAilment.NODE_AILMENT_FULL);
+    return has(node, NodeConditions::failsReplicas);
+  }
+
+  /// Whether this condition alone makes [#failsReplicas(Node)] true.
+  public static boolean failsReplicas(NodeCondition condition) {
+    return condition.getType() == NodePart.NODE_PART_DISK
+        ? condition.getReason() != NodeAilment.NODE_AILMENT_FULL
+        : condition.getType() == NodePart.NODE_PART_REACH
+            && condition.getReason() == NodeAilment.NODE_AILMENT_FAILS;
+  }
+
+  /// Returns the condition that the node's disk is full, or null.
+  public static @Nullable NodeCondition fullDisk(Node node) {
+    return acute(node).stream()
+        .filter(each -> each.getReason() == NodeAilment.NODE_AILMENT_FULL)
+        .findFirst()
+        .orElse(null);
   }
 
   /// Whether most other nodes can't reach the node.

@@ -52,6 +52,12 @@ public final class NodeStates {
     return status.getSeenAddr().isEmpty() ? status.getAddr() : status.getSeenAddr();
   }
 
+  /// Returns the node as it would be if it were neither paused nor drained.
+  public static Node asActive(Node node) {
+    var spec = node.getSpec().toBuilder().setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE);
+    return node.toBuilder().setSpec(spec).build();
+  }
+
   public static boolean isActive(Node node) {
     return node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_ACTIVE;
   }

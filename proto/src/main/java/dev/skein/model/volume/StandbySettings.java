@@ -11,9 +11,14 @@ public final class StandbySettings {
   /// The owner's tasks run for this long after it has asked for a renewal that was granted.
   public static final Duration LEASE = Duration.ofSeconds(10);
 
-  /// A failover waits this long after the last possible grant. The margin covers the drift of the
-  /// clocks, and the time that fencing takes.
-  public static final Duration TAKEOVER_WAIT = LEASE.plusSeconds(2);
+  /// The lease that covers the announced restart of the owner's or the standby's daemon.
+  public static final Duration LONG_LEASE = Duration.ofMinutes(2);
+
+  /// A failover waits this long after the end of the last possible lease. It covers the drift of
+  /// the clocks, and the time that fencing takes.
+  public static final Duration MARGIN = Duration.ofSeconds(2);
+
+  public static final Duration TAKEOVER_WAIT = LEASE.plus(MARGIN);
 
   private static final Duration EVERY = Duration.ofMinutes(1);
   private static final Duration FAILOVER_AFTER = Duration.ofSeconds(3);
@@ -43,6 +48,11 @@ public final class StandbySettings {
   /// Returns the id of the standby that the job is or uses, or "".
   public static String standbyId(VolumeJob job) {
     return isStandby(job) ? job.getId() : job.getStandbyId();
+  }
+
+  /// Returns the id under which the owner keeps its index of the job's rounds.
+  public static String roundsId(VolumeJob job) {
+    return job.getStandbyId().isEmpty() ? job.getId() : job.getStandbyId();
   }
 
   public static boolean isFailover(VolumeJob job) {

@@ -15,6 +15,7 @@ import dev.skein.manager.session.dispatch.ProposalOutcome;
 import dev.skein.manager.stack.StackAdmission;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.plan.CheckpointRules;
+import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
@@ -29,6 +30,7 @@ import dev.skein.proto.v1.StackRevision;
 import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UserRole;
+import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
@@ -127,15 +129,26 @@ final class MonthOperator {
   }
 
   void checkpoint() {
-    run(
+    begin(
         "a checkpoint",
+        (id, group, now) ->
+            new CheckpointRules(cluster.state(), now).take(id, group, "", CheckpointRules.KEEP));
+  }
+
+  /// Begins a job on the database's volumes.
+  void begin(String what, JobMaker maker) {
+    run(
+        what,
         now -> {
-          var group = CheckpointRules.groupsOf(cluster.state(), service(Check.DATABASE));
-          var job =
-              new CheckpointRules(cluster.state(), now)
-                  .take(cluster.ids().next(), group.getFirst(), "", CheckpointRules.KEEP);
+          var group = CheckpointRules.groupsOf(cluster.state(), service(Check.DATABASE)).getFirst();
+          var job = maker.of(cluster.ids().next(), group, now);
           return List.of(ChangeSets.create(Kinds.VOLUME_JOB, job));
         });
+  }
+
+  @FunctionalInterface
+  interface JobMaker {
+    VolumeJob of(String id, VolumeGroup group, Instant now) throws Rejection;
   }
 
   /// Whether the command of a chore would have returned by now.

@@ -83,7 +83,7 @@ final class MonthWatch {
 
   /// Whether some node's table has a replica that this node reaches and that answers. Which of
   /// several replicas a request gets is up to the data path, which does not run here.
-  private boolean isServed(Check check) {
+  boolean isServed(Check check) {
     var name = MonthShop.name(check);
     for (var entry : cluster.workers().values()) {
       for (var service : entry.mesh()) {

@@ -7,6 +7,7 @@ import dev.skein.worker.volume.job.JobStep;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -28,6 +29,9 @@ final class SimulatedDisk {
 
   /// The jobs whose staging directories survive a power failure.
   private final Set<String> complete = new HashSet<>();
+
+  /// The old copies, by job and name.
+  private final Map<String, Map<String, Copy>> old = new HashMap<>();
 
   /// The old copies that never expire.
   private final List<Copy> kept = new ArrayList<>();
@@ -162,7 +166,13 @@ final class SimulatedDisk {
     complete.add(job.getId());
   }
 
-  void setAside(Copy copy, boolean expires) {
+  /// Takes a job's old copies away; null if it has left none.
+  @Nullable Map<String, Copy> takeOld(String jobId) {
+    return old.remove(jobId);
+  }
+
+  void setAside(String jobId, String name, Copy copy, boolean expires) {
+    old.computeIfAbsent(jobId, _ -> new TreeMap<>()).put(name, new Copy(copy.data, copy.writes));
     if (!expires) {
       kept.add(copy);
     }
@@ -207,7 +217,7 @@ final class SimulatedDisk {
       case COMPLETE, MARK -> complete.add(id);
       case RETIRE -> {
         if (isSealed) {
-          setAside(volumes.remove(name), job.hasKeepOld());
+          setAside(id, name, volumes.remove(name), job.hasKeepOld());
         }
       }
       case PLACE -> {
@@ -221,7 +231,7 @@ final class SimulatedDisk {
             nodeId);
         if (arrived != null) {
           if (copy != null) {
-            setAside(copy, isSealed && job.hasKeepOld());
+            setAside(id, name, copy, isSealed && job.hasKeepOld());
           }
           volumes.put(name, arrived);
         }

@@ -40,10 +40,14 @@ final class SimulatedJobExecutor {
           JobStep.PULL, JobStep.RESTORE, JobStep.BACK_UP, JobStep.CHECKPOINT, JobStep.REVERT);
 
   private static final Set<JobStep> ON_LEASE =
-      EnumSet.of(JobStep.PROMISE, JobStep.REFUSE, JobStep.RESUME, JobStep.FORGET, JobStep.DEPOSE);
+      EnumSet.of(JobStep.PROMISE, JobStep.HOLD, JobStep.RESUME, JobStep.FORGET, JobStep.DEPOSE);
 
   private static final Set<JobStep> ON_STANDBY =
-      EnumSet.of(JobStep.FETCH, JobStep.COMMIT, JobStep.APPLY, JobStep.SHELVE);
+      EnumSet.of(JobStep.FETCH, JobStep.COMMIT, JobStep.APPLY, JobStep.SHELVE, JobStep.INHERIT);
+
+  private static final Set<JobStep> READING =
+      EnumSet.of(
+          JobStep.CHECK, JobStep.INSPECT, JobStep.SERVE, JobStep.STOP_SERVING, JobStep.DEPOSE);
 
   private final SimulatedWorker worker;
   private final SimulatedDisk disk;
@@ -81,6 +85,10 @@ final class SimulatedJobExecutor {
     serving.clear();
     running.keySet().forEach(worker.rounds()::ended);
     worker.rounds().interrupt();
+  }
+
+  List<VolumeOrder> orders() {
+    return scheduler.orders();
   }
 
   boolean serves(String jobId) {
@@ -168,6 +176,9 @@ final class SimulatedJobExecutor {
       return null;
     }
     try {
+      if (worker.ailments().has(Ailments.Kind.READ_ONLY_DISK) && !READING.contains(step)) {
+        throw new IOException("the disk is read-only");
+      }
       if (step == JobStep.MIRROR) {
         var waiting = VolumeProgress.newBuilder().setActivity("waiting for the target").build();
         tell(job.getId(), new VolumeJobEvent.Progressed(job.getPhase(), waiting));
@@ -176,6 +187,8 @@ final class SimulatedJobExecutor {
         if (!worker.migrator().take(step, order, result)) {
           return null;
         }
+      } else if (step == JobStep.REFUSE) {
+        return new VolumeJobEvent.Refused(worker.leases().refuse(order));
       } else if (ON_LEASE.contains(step)) {
         if (!worker.leases().take(step, order)) {
           return null;

@@ -4,17 +4,20 @@ import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_WAIT;
 
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.AgentMessage;
+import dev.skein.proto.v1.LeaseTerm;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.RenewalRequest;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.worker.volume.job.JobStep;
+import dev.skein.worker.volume.job.StandbySteps;
 import dev.skein.worker.volume.lease.OwnerLease;
 import dev.skein.worker.volume.lease.StandbyPromise;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -44,6 +47,18 @@ final class SimulatedLeases {
   /// Until when the daemon offers the owners of ended standbys their release, by the standbys' ids.
   private final Map<String, Long> releasing = new HashMap<>();
 
+  /// Whether the daemon is about to stop, and the standbys whose owners it has given long leases.
+  private boolean stopping;
+
+  private final Set<String> extended = new HashSet<>();
+
+  /// Counts the requests that were sent to this node. A link keeps their order, and loses them when
+  /// it ends.
+  private long requests;
+
+  private long readUpTo;
+  private final Map<String, Long> latestRead = new HashMap<>();
+
   /// The watchdog's, by task.
   private final Map<String, Long> deadlines = new HashMap<>();
 
@@ -59,10 +74,10 @@ final class SimulatedLeases {
   boolean take(JobStep step, VolumeOrder order) {
     var job = order.getJob();
     switch (step) {
-      case PROMISE -> change(job.getId(), promise -> promise.promised(order));
-      case REFUSE -> {
-        if (!cluster.has(StandbyMutation.A_STANDBY_GOES_ON_PROMISING)) {
-          change(job.getStandbyId(), StandbyPromise::refused);
+      case PROMISE -> change(job.getId(), promise -> promise.promised(order).told(order, now()));
+      case HOLD -> {
+        if (!cluster.has(StandbyMutation.A_NEW_OWNER_TAKES_NO_LEASE)) {
+          hold(StandbySteps.next(order).getJob());
         }
       }
       case RESUME -> change(job.getStandbyId(), StandbyPromise::resumed);
@@ -78,6 +93,29 @@ final class SimulatedLeases {
     return true;
   }
 
+  /// Returns for how long the owner's tasks may still run.
+  Duration refuse(VolumeOrder failover) {
+    var id = failover.getJob().getStandbyId();
+    if (!cluster.has(StandbyMutation.A_STANDBY_GOES_ON_PROMISING)) {
+      change(id, promise -> promise.told(failover, now()).refused());
+    }
+    return cluster.has(StandbyMutation.A_TAKEOVER_FORGETS_THE_LONG_LEASE)
+        ? StandbySettings.LEASE
+        : promise(id).left(now());
+  }
+
+  /// Gets and grants long leases from now on.
+  void prepareStop() {
+    stopping = true;
+    Map.copyOf(leases).forEach((id, lease) -> perform(id, lease.prepareStop(now())));
+  }
+
+  /// Whether all long leases are in force.
+  boolean mayStop() {
+    return extended.containsAll(promises.keySet())
+        && leases.values().stream().allMatch(lease -> lease.isLong(now()));
+  }
+
   private boolean forget(VolumeJob ended) {
     var id = ended.getId();
     var owner = cluster.worker(ended.getSourceNodeId());
@@ -91,16 +129,25 @@ final class SimulatedLeases {
     return true;
   }
 
-  private LeaseVerdict verdict(String standbyId) {
+  private LeaseVerdict verdict(String standbyId, LeaseTerm term) {
     if (releasing.containsKey(standbyId)) {
       cluster.reach("the standby's node releases an owner");
       return LeaseVerdict.LEASE_VERDICT_RELEASED;
     }
-    return promise(standbyId).verdict();
+    change(standbyId, promise -> promise.asked(term, stopping, now()));
+    var verdict = promise(standbyId).verdict(term, stopping);
+    if (verdict == LeaseVerdict.LEASE_VERDICT_EXTENDED) {
+      cluster.reach("the standby's node grants a long lease");
+      extended.add(standbyId);
+    }
+    return verdict;
   }
 
   private void change(String standbyId, UnaryOperator<StandbyPromise> change) {
     var next = change.apply(promise(standbyId));
+    if (next.record().getLeaseExtensions() != promise(standbyId).record().getLeaseExtensions()) {
+      readUpTo = requests;
+    }
     promises.compute(standbyId, (_, _) -> next.equals(StandbyPromise.NONE) ? null : next);
   }
 
@@ -121,12 +168,16 @@ final class SimulatedLeases {
   }
 
   void recover() {
+    promises.replaceAll((_, promise) -> new StandbyPromise(promise.record(), now()));
     held.values().forEach(standby -> begin(standby, 0));
   }
 
   void die() {
     leases.clear();
     releasing.clear();
+    extended.clear();
+    stopping = false;
+    readUpTo = requests;
     if (cluster.has(StandbyMutation.THE_WATCHDOG_DIES_WITH_ITS_DAEMON)) {
       deadlines.clear();
     }
@@ -161,17 +212,19 @@ final class SimulatedLeases {
     var lease = leases.get(id);
     for (var effect : effects) {
       switch (effect) {
-        case OwnerLease.AskStandby(var sentAt) ->
+        case OwnerLease.AskStandby(var sentAt, var term) ->
             askStandby(
                 standby,
+                term,
                 verdict -> {
                   if (leases.get(id) == lease) {
                     perform(id, lease.standbyAnswered(sentAt, verdict, now()));
                   }
                 });
-        case OwnerLease.AskLeader(var sentAt) ->
+        case OwnerLease.AskLeader(var sentAt, var wantsLong) ->
             askLeader(
                 standby,
+                wantsLong,
                 verdict -> {
                   if (leases.get(id) == lease) {
                     cluster.reach("the leader answers " + verdict);
@@ -179,6 +232,13 @@ final class SimulatedLeases {
                   }
                 });
         case OwnerLease.Extend _ -> publish();
+        case OwnerLease.Shorten(var deadline) -> {
+          publish();
+          worker
+              .runningWithAny(standby.getVolumesList())
+              .forEach(task -> deadlines.computeIfPresent(task, (_, at) -> Math.min(at, deadline)));
+          lease.shortened();
+        }
         case OwnerLease.Kill() -> kill(standby);
         case OwnerLease.Release() -> {
           cluster.trace("%s is released from the lease of %.6s", worker.id(), id);
@@ -262,18 +322,22 @@ final class SimulatedLeases {
 
   // ---- Messages
 
-  private void askStandby(VolumeJob standby, Consumer<LeaseVerdict> answer) {
+  private void askStandby(VolumeJob standby, LeaseTerm term, Consumer<LeaseVerdict> answer) {
     var other = cluster.worker(standby.getTargetNodeId());
     if (!other.isUp()
         || !other.leases().promise(standby.getId()).record().hasOwner()
         || cluster.has(StandbyMutation.ONLY_THE_LEADER_RENEWS)) {
       worker.host().after(Duration.ZERO, () -> answer.accept(LEASE_VERDICT_WAIT));
     } else if (cluster.connects(worker, other)) {
+      var number = ++other.leases().requests;
       carry(
           other,
           () -> {
-            var verdict = other.leases().verdict(standby.getId());
-            if (other.isUp() && cluster.connects(worker, other)) {
+            if (other.isUp() && other.leases().reads(standby.getId(), number)) {
+              var verdict = other.leases().verdict(standby.getId(), term);
+              if (!cluster.connects(worker, other)) {
+                return;
+              }
               if (cluster.leader() == null) {
                 cluster.reach("the standby's node answers without a leader");
               }
@@ -283,7 +347,11 @@ final class SimulatedLeases {
     }
   }
 
-  private void askLeader(VolumeJob standby, Consumer<LeaseVerdict> answer) {
+  private boolean reads(String standbyId, long number) {
+    return number > readUpTo && latestRead.merge(standbyId, number, Math::max) == number;
+  }
+
+  private void askLeader(VolumeJob standby, boolean wantsLong, Consumer<LeaseVerdict> answer) {
     var leader = worker.knownLeader();
     var request =
         RenewalRequest.newBuilder()
@@ -293,12 +361,13 @@ final class SimulatedLeases {
     if (leader != null && !worker.isCutOff()) {
       carry(
           worker,
-          () -> {
-            var verdict = leader.renew(worker.id(), request.build(), readsStaleState());
-            if (verdict != null) {
-              carry(worker, () -> answer.accept(verdict));
-            }
-          });
+          () ->
+              leader.renew(
+                  worker.id(),
+                  request.build(),
+                  wantsLong,
+                  readsStaleState(),
+                  verdict -> carry(worker, () -> answer.accept(verdict))));
     }
   }
 

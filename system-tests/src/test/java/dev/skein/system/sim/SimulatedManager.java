@@ -19,6 +19,7 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.IdSource;
+import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -26,7 +27,6 @@ import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
 /// A leader during its term: the cores of the control loop and of the dispatcher, driven as by
 /// their real shells.
@@ -114,9 +114,32 @@ final class SimulatedManager {
     log.propose(term, set, outcome);
   }
 
-  /// Answers an owner that asks for its lease. Returns null if no quorum confirms the read.
-  @Nullable LeaseVerdict renew(String nodeId, RenewalRequest request, boolean withoutQuorum) {
-    return !dead && (withoutQuorum || leads()) ? LeaseVerdicts.of(known, nodeId, request) : null;
+  /// Answers an owner that asks for its lease, unless no quorum confirms the read.
+  void renew(
+      String nodeId,
+      RenewalRequest request,
+      boolean wantsLong,
+      boolean withoutQuorum,
+      Consumer<LeaseVerdict> answer) {
+    if (dead || !(withoutQuorum || leads())) {
+      return;
+    }
+    var extended = wantsLong ? LeaseVerdicts.extended(known, nodeId, request) : null;
+    if (extended == null) {
+      answer.accept(LeaseVerdicts.of(known, nodeId, request));
+      return;
+    }
+    propose(
+        ChangeSets.of(clock(), ChangeSets.update(Kinds.VOLUME_JOB, extended)),
+        outcome -> {
+          var verdict = LeaseVerdicts.of(log.state(), nodeId, request);
+          var isLong =
+              outcome instanceof ProposalOutcome.Committed
+                  && verdict == LeaseVerdict.LEASE_VERDICT_GRANTED;
+          if (leads()) {
+            answer.accept(isLong ? LeaseVerdict.LEASE_VERDICT_EXTENDED : verdict);
+          }
+        });
   }
 
   /// A leader whose term is over may not know it, and keeps its sessions.

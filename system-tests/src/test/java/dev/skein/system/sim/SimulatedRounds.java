@@ -8,14 +8,21 @@ import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.system.sim.SimulatedDisk.Copy;
 import dev.skein.worker.volume.job.AbandonedRoundException;
+import dev.skein.worker.volume.job.HandOverWait;
 import dev.skein.worker.volume.job.JobStep;
 import dev.skein.worker.volume.job.VolumeCopier;
 import java.io.IOException;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// A node's standbys, and both ends of their rounds. Stands in for `StandbyCopies`, `StandbyCopy`
@@ -23,6 +30,8 @@ import org.jspecify.annotations.Nullable;
 /// and faults can strike between two volumes.
 final class SimulatedRounds {
   static final String NAME_TAKEN = "it has another volume of that name";
+
+  private static final int SERVED_KEPT = 100;
 
   private final SimulatedWorker worker;
   private final SimulatedCluster cluster;
@@ -33,6 +42,9 @@ final class SimulatedRounds {
 
   /// The rounds that this node fetches, by the ids of their jobs.
   private final Map<String, Capture> fetches = new HashMap<>();
+
+  /// The latest rounds that this node has served.
+  private final Deque<Capture> served = new ArrayDeque<>();
 
   private record Round(StandbyRound.Builder facts, Map<String, Copy> volumes) {}
 
@@ -90,10 +102,35 @@ final class SimulatedRounds {
         return apply(directory);
       }
       case SHELVE -> shelve(job.getId(), job.hasKeepOld());
+      case INHERIT -> inherit(job, directory);
       case PLACE -> stage(job, directory);
       default -> throw new IllegalStateException(step + " is no step on a standby");
     }
     return true;
+  }
+
+  private void inherit(VolumeJob job, Directory directory) {
+    var base = directory.committed == null ? worker.volumes().takeOld(job.getBaseId()) : null;
+    if (base != null) {
+      cluster.reach("a standby begins with an old copy");
+      directory.committed = new Round(StandbyRound.newBuilder().setNumber(1), base);
+      directory.volumes = new TreeMap<>(base);
+      directory.synced = new TreeMap<>(base);
+      directories.put(StandbySettings.standbyId(job), directory);
+    }
+  }
+
+  /// Begins to note the rounds that this node serves from now on.
+  Supplier<HandOverWait.Rounds> watch() {
+    var earlier = List.copyOf(served);
+    return () ->
+        new HandOverWait.Rounds(
+            ids(served.stream().filter(it -> !it.isOver)),
+            ids(served.stream().filter(it -> it.isOver && !earlier.contains(it))));
+  }
+
+  private static Set<String> ids(Stream<Capture> captures) {
+    return captures.map(it -> StandbySettings.roundsId(it.job)).collect(Collectors.toSet());
   }
 
   private boolean fetch(VolumeJob job) throws IOException {
@@ -156,7 +193,8 @@ final class SimulatedRounds {
         cluster.reach("a round is completed for an old copy");
       }
       StandbyInvariant.requireOneInstant(standbyId, directory.volumes);
-      directory.volumes.values().forEach(copy -> worker.volumes().setAside(copy, expires));
+      directory.volumes.forEach(
+          (name, copy) -> worker.volumes().setAside(standbyId, name, copy, expires));
     }
   }
 
@@ -210,6 +248,11 @@ final class SimulatedRounds {
       this.job = job;
       owner = cluster.worker(job.getSourceNodeId());
       daemon = owner.site();
+      var served = owner.rounds().served;
+      served.add(this);
+      if (served.size() > SERVED_KEPT) {
+        served.remove();
+      }
       owner.host().after(chance.millis(20, 600), this::freeze);
     }
 
@@ -222,6 +265,7 @@ final class SimulatedRounds {
     private void freeze() {
       if (!daemon.serves(job.getId())) {
         failure = new IOException("no round from " + owner.id());
+        isOver = true;
         return;
       } else if (StandbySettings.isStandby(job)) {
         owner.leases().hold(job);

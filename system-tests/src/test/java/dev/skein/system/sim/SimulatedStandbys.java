@@ -80,6 +80,8 @@ final class SimulatedStandbys {
         createDatabase();
       } else if (!lost.isEmpty() && chance.in(3)) {
         failOver(chance.of(lost));
+      } else if (!standbys.isEmpty() && chance.in(30)) {
+        failOver(chance.of(standbys));
       } else if (!standbys.isEmpty() && chance.in(10)) {
         moveTo(chance.of(standbys));
       } else if (chance.in(10)) {
@@ -141,6 +143,7 @@ final class SimulatedStandbys {
         VolumeJob.newBuilder()
             .setId(ids.next())
             .setType(VolumeJobType.VOLUME_JOB_TYPE_MOVE)
+            .setSpare(!chance.in(4))
             .setTargetNodeId(standby.getTargetNodeId());
     var job = new VolumeJobRules(cluster.state(), cluster.now()).begin(draft, group);
     cluster.propose(ChangeSets.create(Kinds.VOLUME_JOB, job));

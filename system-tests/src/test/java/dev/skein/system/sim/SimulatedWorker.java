@@ -17,6 +17,7 @@ import dev.skein.worker.agent.AgentEvent;
 import dev.skein.worker.agent.task.TaskEffect;
 import dev.skein.worker.agent.task.TaskEvent;
 import dev.skein.worker.agent.task.WorkerTask;
+import dev.skein.worker.volume.job.HandOverWait;
 import dev.skein.worker.volume.lease.OwnerLease;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,6 +30,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -301,6 +303,9 @@ final class SimulatedWorker {
 
   /// Stops the agent as SIGTERM does, and starts the next one after a pause.
   void restart(Duration pause) {
+    if (agent != null) {
+      leases.prepareStop();
+    }
     on(new AgentEvent.Restart());
     stopOnceNoted(time.now().plusSeconds(5), pause);
   }
@@ -309,7 +314,7 @@ final class SimulatedWorker {
     later(
         Duration.ofMillis(50),
         () -> {
-          if (agent != null && !agent.mayRestart() && time.now().isBefore(latest)) {
+          if (agent != null && !(agent.mayRestart() && leases.mayStop()) && time.now().isBefore(latest)) {
             stopOnceNoted(latest, pause);
           } else if (agent != null) {
             killAgent();
@@ -320,6 +325,9 @@ final class SimulatedWorker {
 
   /// Shuts the machine down in order: the agent stops its tasks and tells the managers.
   void shutDown() {
+    if (agent != null) {
+      leases.prepareStop();
+    }
     on(new AgentEvent.ShutDown());
     powerOffOnceQuiet(time.now().plus(AgentCore.SHUTDOWN_DRAIN.multipliedBy(2)));
   }
@@ -331,9 +339,17 @@ final class SimulatedWorker {
           if (agent != null && !agent.isQuiet() && time.now().isBefore(latest)) {
             powerOffOnceQuiet(latest);
           } else {
-            powerOff();
+            powerOffOnceHandedOver(new HandOverWait(id, time.now()), rounds.watch());
           }
         });
+  }
+
+  private void powerOffOnceHandedOver(HandOverWait wait, Supplier<HandOverWait.Rounds> sent) {
+    if (wait.isOver(site().orders(), sent.get(), isConnected(), time.now())) {
+      powerOff();
+    } else {
+      later(Duration.ofMillis(50), () -> powerOffOnceHandedOver(wait, sent));
+    }
   }
 
   /// Kills the machine, and no end of its session reaches the leader.

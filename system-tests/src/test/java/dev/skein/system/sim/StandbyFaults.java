@@ -97,7 +97,7 @@ final class StandbyFaults {
     var owner = cluster.worker(job.getSourceNodeId());
     var standby = cluster.worker(job.getTargetNodeId());
     var victim = chance.in(3) ? standby : owner;
-    switch (chance.below(16)) {
+    switch (chance.below(19)) {
       case 0, 1, 2, 3 -> stop(victim, length);
       case 4, 5 -> during(length, victim.id() + " is paused", victim::pause);
       case 6, 7 -> during(length, victim.id() + " is cut off from the managers", victim::cutOff);
@@ -119,6 +119,21 @@ final class StandbyFaults {
         victim.host().setWallError(chance.millis(-most, most));
       }
       case 14 -> cluster.loseLeader(chance.millis(50, 2_000));
+      case 15, 16 -> {
+        cluster.trace("%s restarts its daemon", victim.id());
+        victim.restart(chance.in(2) ? length : chance.millis(60_000, 150_000));
+        if (chance.in(2)) {
+          // The leader then gives the owner up long before the end of its long lease.
+          time.after(
+              chance.millis(3_000, 8_000),
+              () -> during(length, owner.id() + " is cut off from the managers", owner::cutOff));
+        }
+      }
+      case 17 -> {
+        cluster.trace("%s is shut down", victim.id());
+        victim.shutDown();
+        time.after(length.plusSeconds(30), victim::start);
+      }
       default -> cluster.machines().cancel(job.getId());
     }
   }

@@ -108,6 +108,8 @@ final class StandbyInvariant {
       }
     }
     for (var job : SimulatedVolumeJobs.switched(commit)) {
+      // The source's copy may become a standby with this instant.
+      shown.put(job.getPhaseSince(), cluster.now());
       if (StandbySettings.isFailover(job)) {
         var volumes = cluster.worker(job.getSourceNodeId()).volumes().volumes;
         var copies = job.getVolumesList().stream().filter(volumes::containsKey).map(volumes::get);
@@ -163,6 +165,7 @@ final class StandbyInvariant {
         !other.isUp()
             || !cluster.connects(owner, other)
             || other.leases().promise(id).record().getRefused()
+            || (!standby.getBaseId().isEmpty() && !other.leases().promise(id).record().hasOwner())
             || stored == null
             || VolumeJobs.isFinished(stored);
     if (isHampered || isLost) {

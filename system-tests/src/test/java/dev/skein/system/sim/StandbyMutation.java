@@ -10,6 +10,8 @@ enum StandbyMutation {
   A_STANDBY_GOES_ON_PROMISING(StandbyInvariant.TWO_COPIES),
   AN_OLD_LEADER_GRANTS_WITHOUT_A_QUORUM(StandbyInvariant.TWO_COPIES),
   THE_WATCHDOG_DIES_WITH_ITS_DAEMON(StandbyInvariant.TWO_COPIES),
+  A_TAKEOVER_FORGETS_THE_LONG_LEASE(StandbyInvariant.TWO_COPIES),
+  A_NEW_OWNER_TAKES_NO_LEASE(StandbyInvariant.TWO_COPIES),
   A_ROUND_FREEZES_NO_TASK(StandbyInvariant.MIXED),
   /// The standby then has the round in some of its volumes, or in none.
   AN_INTERRUPTED_ROUND_IS_NOT_APPLIED_AGAIN(StandbyInvariant.MIXED, StandbyInvariant.STALE),

@@ -196,6 +196,9 @@ public final class TaskListing {
     if (state.equals("Preparing") && message.endsWith("%")) {
       return state + " " + message;
     }
+    if (Json.text(task, "Fenced").equals("true")) {
+      return "Frozen without its lease";
+    }
     Instant frozenUntil = HumanUnits.instant(Json.text(task, "FrozenUntil"));
     if (state.equals("Running") && frozenUntil != null && context.now().isBefore(frozenUntil)) {
       return "Frozen for a backup";

@@ -326,6 +326,7 @@ public final class SchedulePlanner implements Planner {
       } else if (NodeRequirements.isDrained(home.node())
           && !NodeStates.isDown(home.node())
           && !NodePaths.isPath(volume)
+          && !VolumeJobs.shelters(state, home.node(), task)
           && !VolumeJobs.drainMoves(state, home.node(), List.of(volume))) {
         explain(
             task,
@@ -343,12 +344,11 @@ public final class SchedulePlanner implements Planner {
       var isClosed =
           node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_PAUSE
               || VolumeJobs.keepsReplica(state, node, task, now);
-      if (!isClosed || !VolumeJobs.hasCreated(state, task, node.getId())) {
-        return node;
-      }
-      var active =
-          node.getSpec().toBuilder().setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE);
-      return node.toBuilder().setSpec(active).build();
+      return isClosed
+              && (VolumeJobs.hasCreated(state, task, node.getId())
+                  || VolumeJobs.shelters(state, node, task))
+          ? NodeStates.asActive(node)
+          : node;
     }
 
     /// Places a task on the only node that it may have, once there is room.

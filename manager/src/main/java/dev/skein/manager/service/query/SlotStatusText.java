@@ -7,6 +7,7 @@ import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.code.MessageCodes;
 import dev.skein.model.network.Lans;
 import dev.skein.model.service.Defaults;
@@ -35,7 +36,10 @@ record SlotStatusText(
 
   /// Whether a task runs, on a node that is up, and has not failed its health check.
   static boolean isWell(Task task, ClusterState state) {
-    return TaskStates.isRunning(task) && !SlotHistory.isLost(task, state) && !isUnhealthy(task);
+    return TaskStates.isRunning(task)
+        && !SlotHistory.isLost(task, state)
+        && !isUnhealthy(task)
+        && !VolumeStandbys.isFenced(state, task);
   }
 
   private static boolean isUnhealthy(Task task) {
@@ -77,6 +81,10 @@ record SlotStatusText(
     }
     if (isOver) {
       return ended(task);
+    }
+    if (VolumeStandbys.isFenced(state, task)) {
+      return "is frozen on node %s, because the lease of its standby has run out"
+          .formatted(node(task));
     }
     if (task.getDesiredState() == TaskState.TASK_STATE_READY) {
       return waitsToStart(task);

@@ -101,10 +101,11 @@ public record SlotHistory(List<Task> tasks, long iteration) {
   }
 
   /// Whether the task may be running as far as the managers know. Tasks on a node that is down
-  /// count as dead.
+  /// count as dead, and so do those whose volumes a failover has taken.
   public static boolean mayStillRun(Task task, ClusterState state) {
     return !wasNeverAssigned(task)
         && !TaskStates.isTerminal(task.getStatus().getState())
+        && !task.getVolumesMoved()
         && !isLost(task, state);
   }
 

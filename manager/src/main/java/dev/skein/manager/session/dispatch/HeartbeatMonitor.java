@@ -4,6 +4,7 @@ import dev.skein.common.net.NumericAddress;
 import dev.skein.common.time.Times;
 import dev.skein.manager.session.network.PeerAddressConflicts;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.code.MessageCodes;
 import dev.skein.model.code.ReleasedSentences;
@@ -18,6 +19,7 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
 import dev.skein.proto.v1.TunnelPhase;
+import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.time.Instant;
@@ -95,6 +97,8 @@ final class HeartbeatMonitor {
     private Instant sharedUntil = Instant.MIN;
     private boolean judged;
     private boolean shuttingDown;
+    // When this leader began after a standstill, for the owner of a standby.
+    private @Nullable Instant awaitedSince;
     private int postponed;
   }
 
@@ -116,9 +120,16 @@ final class HeartbeatMonitor {
     var usual = standstill ? timing.standstill() : timing.takeover();
     returnsEndBy = now.plus(usual).plus(timing.lull().multipliedBy(LULLS_MAX));
     judgedUntil = returnsEndBy.plus(timing.lull());
+    var owners = VolumeStandbys.all(state).stream().map(VolumeJob::getSourceNodeId).toList();
     for (var node : state.nodes().values()) {
       var rejoin = timeToRejoin(state.cluster(), node);
       expect(node, rejoin.compareTo(usual) > 0 ? rejoin : usual, now);
+      if (standstill && owners.contains(node.getId())) {
+        Objects.requireNonNull(entries.get(node.getId())).awaitedSince = now;
+        if (NodeStates.isDown(node)) {
+          writes.mark(node.getId());
+        }
+      }
       if (NodeStates.isRestarting(node)) {
         // Another leader's clock has set the time.
         var stated = Times.instant(node.getStatus().getRestartUntil());
@@ -527,6 +538,11 @@ final class HeartbeatMonitor {
             .addReturns(Times.timestamp(now));
       }
       status = next.build();
+    }
+    if (entry.heardAt != null) {
+      status = status.toBuilder().clearAwaitedSince().build();
+    } else if (entry.awaitedSince != null && featureLevel >= Feature.FEATURE_MEANINGS_VALUE) {
+      status = status.toBuilder().setAwaitedSince(Times.timestamp(entry.awaitedSince)).build();
     }
     var addr = entry.addr;
     if (addr != null && !addr.isEmpty() && !status.getAddr().equals(addr)) {

@@ -123,7 +123,10 @@ final class MeshTable {
   }
 
   private static boolean isVisible(@Nullable Task task) {
-    return task != null && TaskStates.isRunning(task) && !TaskStates.standsBy(task);
+    return task != null
+        && TaskStates.isRunning(task)
+        && !TaskStates.standsBy(task)
+        && !task.getVolumesMoved();
   }
 
   private static boolean restarts(@Nullable Node node) {

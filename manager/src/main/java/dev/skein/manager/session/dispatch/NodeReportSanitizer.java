@@ -130,6 +130,10 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     if (told.hasChecks()) {
       taken.setChecks(checks(told.getChecks()));
     }
+    taken.setHasRounds(told.getHasRounds());
+    if (told.hasVolumeRoom()) {
+      taken.setVolumeRoom(Math.max(0, told.getVolumeRoom()));
+    }
     networks(told, taken);
     return taken.build();
   }

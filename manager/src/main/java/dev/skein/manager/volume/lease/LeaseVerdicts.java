@@ -1,13 +1,18 @@
 package dev.skein.manager.volume.lease;
 
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.StandbySettings;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.LeaseVerdict;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RenewalRequest;
+import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.util.Collections;
+import org.jspecify.annotations.Nullable;
 
 /// The leader's answer to an owner that asks for its lease. Pure.
 public final class LeaseVerdicts {
@@ -33,11 +38,45 @@ public final class LeaseVerdicts {
       return LeaseVerdict.LEASE_VERDICT_WAIT;
     }
     var standby = state.objects(Kinds.VOLUME_JOB).get(request.getStandbyId());
+    if (standby == null && isAnnounced(state, nodeId, request.getStandbyId())) {
+      return LeaseVerdict.LEASE_VERDICT_GRANTED;
+    }
     return standby != null
             && StandbySettings.isStandby(standby)
             && !VolumeJobs.isFinished(standby)
             && standby.getSourceNodeId().equals(nodeId)
         ? LeaseVerdict.LEASE_VERDICT_GRANTED
         : LeaseVerdict.LEASE_VERDICT_RELEASED;
+  }
+
+  /// The target of a job takes the lease of the next standby before the leader has begun that.
+  private static boolean isAnnounced(ClusterState state, String nodeId, String standbyId) {
+    return VolumeJobs.unfinished(state).stream()
+        .filter(job -> job.hasNextStandby() && job.getTargetNodeId().equals(nodeId))
+        .anyMatch(job -> job.getNextStandby().getId().equals(standbyId));
+  }
+
+  /// Whether both nodes of a standby know long leases.
+  public static boolean mayBeLong(Node owner, Node target) {
+    return Math.min(FeatureLevels.level(owner), FeatureLevels.level(target))
+        >= Feature.FEATURE_MEANINGS_VALUE;
+  }
+
+  /// Returns the standby with one more long lease, or null if the owner can't get one. After its
+  /// commit, a verdict of GRANTED counts as EXTENDED: each later failover tells the standby's node
+  /// of it.
+  public static @Nullable VolumeJob extended(
+      ClusterState state, String nodeId, RenewalRequest request) {
+    var standby = state.objects(Kinds.VOLUME_JOB).get(request.getStandbyId());
+    var owner = state.node(nodeId);
+    var target = standby == null ? null : state.node(standby.getTargetNodeId());
+    return standby == null
+            || owner == null
+            || target == null
+            || !mayBeLong(owner, target)
+            || FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE
+            || of(state, nodeId, request) != LeaseVerdict.LEASE_VERDICT_GRANTED
+        ? null
+        : standby.toBuilder().setLeaseExtensions(standby.getLeaseExtensions() + 1).build();
   }
 }

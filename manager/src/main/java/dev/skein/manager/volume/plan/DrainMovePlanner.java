@@ -243,6 +243,7 @@ public final class DrainMovePlanner implements Planner {
         .setType(MOVE)
         .setOrigin(origin)
         .setTargetNodeId(targetId)
+        .setSpare(true)
         .setKeepOld(Times.proto(VolumeJobs.KEEP_OLD));
   }
 

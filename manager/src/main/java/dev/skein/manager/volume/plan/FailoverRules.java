@@ -2,16 +2,22 @@ package dev.skein.manager.volume.plan;
 
 import com.google.protobuf.Timestamp;
 import dev.skein.common.time.Times;
+import dev.skein.manager.node.state.SickNodes;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.upgrade.state.Reboots;
+import dev.skein.manager.volume.state.OwnerOutage;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
@@ -24,6 +30,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Decides whether a volume may fail over to its standby, and whether the leader begins that by
@@ -32,9 +39,10 @@ public final class FailoverRules {
   /// The `origin` of the failovers that the leader begins.
   public static final String ORIGIN = "failover";
 
-  /// The least wait for an owner that was shut down in order. It probably reboots, and returns with
-  /// the writes that a failover would lose.
-  static final Duration SHUTDOWN_WAIT = Duration.ofMinutes(5);
+  /// The least wait for an owner that was shut down in order, or that has not reported since the
+  /// whole cluster stood still. It probably boots, and returns with the writes that a failover
+  /// would lose.
+  static final Duration BOOT_WAIT = Duration.ofMinutes(5);
 
   private FailoverRules() {}
 
@@ -77,8 +85,10 @@ public final class FailoverRules {
             .setStandbyId(standby.getId())
             .setTargetNodeId(standby.getTargetNodeId())
             .addAllVolumes(standby.getVolumesList())
+            .setBaseId(standby.getBaseId())
             .setRound(standby.getRound())
-            .setLostAt(lostAt(state, standby));
+            .setCause(Objects.requireNonNull(cause(state, standby)))
+            .setLostAt(lostAt(state, standby, now));
     var group = VolumeGroup.of(state, nodeId, standby.getVolumesList());
     var freed = abandoned.isEmpty() ? rules : new VolumeJobRules(with(state, abandoned, now), now);
     return new Failover(freed.begin(draft, group), abandoned);
@@ -97,9 +107,10 @@ public final class FailoverRules {
       throw Rejection.precondition("volume %s on node %s has no standby", volume, owner);
     }
     var target = VolumeJobs.nodeName(state, standby.getTargetNodeId());
-    if (!VolumeJobs.isLost(state, nodeId)) {
+    if (cause(state, standby) == null) {
       throw Rejection.precondition(
-          "node %s has volume %s, and is not down: \"skein volume move %s --to %s\" loses nothing",
+          "node %s has volume %s, and is not down: \"skein volume move %s --to %s\" loses nothing;"
+              + " if that move fails or does not end, a failover is accepted",
           owner, volume, volume, target);
     }
     if (!standby.hasRound()) {
@@ -117,14 +128,49 @@ public final class FailoverRules {
     return standby;
   }
 
-  /// Returns when the owner went down. An owner that is cut off from the leader alone, or that was
-  /// removed by force, has made rounds since.
-  private static Timestamp lostAt(ClusterState state, VolumeJob standby) {
-    var owner = VolumeClaimHolders.find(state, standby.getSourceNodeId());
-    var instant = standby.getRound().getInstant();
-    return owner == null || Times.compare(owner.getStatus().getSince(), instant) < 0
-        ? instant
-        : owner.getStatus().getSince();
+  /// Returns why the standby's owner may be given up: "" if it is lost, a clause if it is up, and
+  /// null if nothing speaks against it, so that a move would lose nothing.
+  private static @Nullable String cause(ClusterState state, VolumeJob standby) {
+    var owner = state.node(standby.getSourceNodeId());
+    if (owner == null || NodeStates.isDown(owner)) {
+      return "";
+    } else if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE) {
+      return null;
+    } else if (!NodeConditions.acute(owner).isEmpty()) {
+      return NodeConditions.text(NodeConditions.acute(owner));
+    } else if (!NodeStates.isReady(owner)) {
+      return "it is not ready";
+    }
+    var hasTriedMove =
+        state.objects(Kinds.VOLUME_JOB).values().stream()
+            .filter(job -> job.getSourceNodeId().equals(owner.getId()))
+            .filter(job -> job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE)
+            .filter(job -> Times.compare(job.getCreatedAt(), standby.getCreatedAt()) >= 0)
+            .anyMatch(job -> !Collections.disjoint(job.getVolumesList(), standby.getVolumesList()));
+    if (hasTriedMove) {
+      return "a move from it has not succeeded";
+    }
+    return standby.getMessage().isEmpty() ? null : "its rounds fail";
+  }
+
+  /// Returns when the owner ceased to serve. An owner that is cut off from the leader alone, or that
+  /// was removed by force, has made rounds since.
+  private static Timestamp lostAt(ClusterState state, VolumeJob standby, Instant now) {
+    var instant = Times.instant(standby.getRound().getInstant());
+    var outage = OwnerOutage.of(state, standby.getSourceNodeId());
+    var serves = outage == null && state.node(standby.getSourceNodeId()) != null;
+    var since = outage == null ? (serves ? now : instant) : outage.since();
+    return Times.timestamp(since.isBefore(instant) ? instant : since);
+  }
+
+  /// Whether a failover's owner serves again, so that the failover is needless. A user who has
+  /// given up an owner that was up has the last word.
+  static boolean isNeedless(ClusterState state, VolumeJob failover) {
+    var owner = state.node(failover.getSourceNodeId());
+    return owner != null
+        && NodeStates.isReady(owner)
+        && !NodeConditions.failsReplicas(owner)
+        && (failover.getCause().isEmpty() || !failover.getOrigin().isEmpty());
   }
 
   /// Returns why the leader does not fail over a lost node's volume by itself now, or null if it
@@ -137,7 +183,7 @@ public final class FailoverRules {
     }
     try {
       var standby = usableStandby(state, nodeId, volume);
-      var reason = restraint(state, standby);
+      var reason = restraint(state, standby, now);
       var due = dueAt(state, standby, now);
       if (reason == null && now.isBefore(due)) {
         reason = "it waits for the node until " + due.truncatedTo(ChronoUnit.SECONDS);
@@ -152,7 +198,7 @@ public final class FailoverRules {
   }
 
   /// Returns why the decision is left to a user.
-  static @Nullable String restraint(ClusterState state, VolumeJob standby) {
+  static @Nullable String restraint(ClusterState state, VolumeJob standby, Instant now) {
     var settings = standby.getStandby();
     var nodeId = standby.getSourceNodeId();
     if (!settings.getFailover()) {
@@ -164,8 +210,11 @@ public final class FailoverRules {
     if (Reboots.isAtWork(state, nodeId)) {
       return "the node is being rebooted";
     }
+    if (!standby.getPredates().isEmpty()) {
+      return StandbySuccession.OUTDATED;
+    }
     var instant = Times.instant(standby.getRound().getInstant());
-    var age = Duration.between(instant, Times.instant(lostAt(state, standby)));
+    var age = Duration.between(instant, Times.instant(lostAt(state, standby, now)));
     if (age.compareTo(Times.duration(settings.getMaxAge())) > 0) {
       return "the standby was %d s old when the node went down, and the limit is %d s"
           .formatted(age.toSeconds(), settings.getMaxAge().getSeconds());
@@ -173,6 +222,13 @@ public final class FailoverRules {
     var group = VolumeGroup.of(state, nodeId, standby.getVolumesList());
     if (group.tasks().stream().noneMatch(TaskStates::wantsToRun)) {
       return "no replica waits for the volume";
+    }
+    var target = state.node(standby.getTargetNodeId());
+    if (target != null && NodeConditions.failsStarts(target)) {
+      return "the standby's node is sick: " + NodeConditions.text(NodeConditions.acute(target));
+    }
+    if (!VolumeJobs.isLost(state, nodeId) && SickNodes.areMost(state)) {
+      return "most nodes are sick";
     }
     var failures = failures(state, standby);
     return DrainMovePlanner.isGivenUp(failures)
@@ -188,14 +244,24 @@ public final class FailoverRules {
       return new RecordedWait(failedAt, DrainMovePlanner.PAUSE).end(now);
     }
     var owner = state.node(standby.getSourceNodeId());
-    if (owner == null) {
+    var outage = OwnerOutage.of(state, standby.getSourceNodeId());
+    if (owner == null || outage == null) {
       return now;
     }
     var wait = Times.duration(standby.getStandby().getFailoverAfter());
-    if (NodeStates.wasShutDown(owner) && wait.compareTo(SHUTDOWN_WAIT) < 0) {
-      wait = SHUTDOWN_WAIT;
+    if (NodeStates.wasShutDown(owner) && wait.compareTo(BOOT_WAIT) < 0) {
+      wait = BOOT_WAIT;
     }
-    return new RecordedWait(Times.instant(owner.getStatus().getSince()), wait).end(now);
+    var due = new RecordedWait(outage.since(), wait).end(now);
+    return Collections.max(List.of(due, awaitedUntil(owner, now)));
+  }
+
+  /// Returns the end of the time that an owner gets after the cluster has stood still.
+  static Instant awaitedUntil(Node owner, Instant now) {
+    var status = owner.getStatus();
+    return status.hasAwaitedSince()
+        ? new RecordedWait(Times.instant(status.getAwaitedSince()), BOOT_WAIT).end(now)
+        : now;
   }
 
   /// Returns the failed failovers of the standby's volumes in this outage, oldest first.
@@ -208,12 +274,14 @@ public final class FailoverRules {
         .toList();
   }
 
-  /// Whether the job is a failed failover whose source has been down ever since.
+  /// Whether the job is a failed failover whose source has not served ever since.
   static boolean isFailureOfOutage(ClusterState state, VolumeJob job) {
-    var owner = StandbySettings.isFailover(job) ? state.node(job.getSourceNodeId()) : null;
-    return owner != null
-        && NodeStates.isDown(owner)
-        && job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED
-        && Times.compare(job.getLostAt(), owner.getStatus().getSince()) >= 0;
+    if (!StandbySettings.isFailover(job)
+        || job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_FAILED
+        || state.node(job.getSourceNodeId()) == null) {
+      return false;
+    }
+    var outage = OwnerOutage.of(state, job.getSourceNodeId());
+    return outage != null && !Times.instant(job.getLostAt()).isBefore(outage.since());
   }
 }

@@ -71,7 +71,7 @@ public final class MoveTargets {
 
   /// Returns why the node can't do its part in a job of this type, or null if it can.
   public static @Nullable String lack(Node node, VolumeJobType type) {
-    var program = type == VolumeJobType.VOLUME_JOB_TYPE_MOVE ? "rsync" : "restic";
+    var moves = type == VolumeJobType.VOLUME_JOB_TYPE_MOVE;
     var usesRounds =
         type == VolumeJobType.VOLUME_JOB_TYPE_STANDBY
             || type == VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT;
@@ -79,9 +79,18 @@ public final class MoveTargets {
     if (FeatureLevels.level(node) < level) {
       return "its program is too old: update skein there";
     }
-    if (type == Migrations.TYPE || usesRounds) {
+    if (type == Migrations.TYPE || usesRounds || (moves && movesByRounds(node))) {
       return null;
     }
+    return lackOf(moves ? "rsync" : "restic", node);
+  }
+
+  /// Whether the node needs no rsync for a move, unless the other node does.
+  static boolean movesByRounds(Node node) {
+    return node.getDescription().getHasRounds();
+  }
+
+  static @Nullable String lackOf(String program, Node node) {
     var reason = "install the package " + program;
     for (var capability : node.getDescription().getCapabilitiesList()) {
       if (capability.getName().equals(program)) {

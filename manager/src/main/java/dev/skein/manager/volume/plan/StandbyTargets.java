@@ -5,15 +5,24 @@ import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.StandbyConfig;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobCode;
+import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.time.Instant;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -41,29 +50,80 @@ public final class StandbyTargets {
     room--;
   }
 
-  /// Returns why the node could not take over the group now, or null if it could.
-  public @Nullable String refusal(VolumeGroup group, Node node) {
+  /// Returns a new standby of the group.
+  static VolumeJob.Builder standby(
+      String id, VolumeGroup group, String nodeId, StandbyConfig settings, Instant now) {
+    var standby =
+        VolumeJob.newBuilder()
+            .setId(id)
+            .setType(TYPE)
+            .setSourceNodeId(group.nodeId())
+            .setTargetNodeId(nodeId)
+            .addAllVolumes(group.volumes())
+            .addAllClaims(group.claims())
+            .setStandby(settings);
+    return VolumeJobs.entering(standby.build(), VolumeJobPhase.VOLUME_JOB_PHASE_COPYING, now);
+  }
+
+  /// Returns why the node should hold no standby of the group, or null if it may.
+  @Nullable String refusal(VolumeGroup group, Node node) {
     return NodeStates.isActive(node)
-        ? targets.refusal(group, node, TYPE)
+        ? refusalOfFailover(group, node)
         : "the node is paused or drained";
+  }
+
+  /// Returns why the node could not take over the group now, or null if it could.
+  public @Nullable String refusalOfFailover(VolumeGroup group, Node node) {
+    return NodeConditions.failsStarts(node)
+        ? NodeConditions.text(NodeConditions.acute(node))
+        : targets.refusal(group, NodeStates.asActive(node), TYPE);
+  }
+
+  /// Whether the standby's rounds fail or will soon fail for lack of room.
+  static boolean isCramped(VolumeJob standby, Node node) {
+    return standby.getMessageCode() == VolumeJobCode.VOLUME_JOB_CODE_NO_ROOM || room(node) == 0;
+  }
+
+  /// An older node does not tell its room, and counts as having little.
+  static long room(Node node) {
+    var description = node.getDescription();
+    return description.hasVolumeRoom() ? description.getVolumeRoom() : 1;
   }
 
   /// Returns the node for a new standby, or null if there is none. The owner needs its standby or
   /// the leader, so a manager that the quorum can't spare comes last.
-  @Nullable Node best(VolumeGroup group) {
+  ///
+  /// @param roomBeyond the node must have more room than this
+  @Nullable Node best(VolumeGroup group, long roomBeyond) {
     if (obstacle(group) != null) {
       return null;
     }
     var hasNoSpare = Reboots.hasNoSpareManager(state);
+    var holders = formerHolders(group);
     return state.nodes().values().stream()
+        .filter(node -> room(node) > roomBeyond)
         .sorted(
-            Comparator.comparing((Node node) -> hasNamesake(group, node))
+            Comparator.comparing((Node node) -> room(node) == 0)
+                .thenComparing(node -> hasNamesake(group, node))
                 .thenComparing(node -> hasNoSpare && node.hasManagerStatus())
                 .thenComparingInt(node -> targets.copies(group, node))
-                .thenComparingInt(node -> standbysOn.getOrDefault(node.getId(), 0)))
+                .thenComparing(node -> !holders.contains(node.getId()))
+                .thenComparingInt(node -> standbysOn.getOrDefault(node.getId(), 0))
+                .thenComparingLong(node -> -room(node)))
         .filter(node -> refusalOfNew(group, node) == null)
         .findFirst()
         .orElse(null);
+  }
+
+  /// Returns the nodes that recent jobs have left old copies of the group's volumes on. Only the
+  /// difference has to travel to them.
+  private Set<String> formerHolders(VolumeGroup group) {
+    return state.objects(Kinds.VOLUME_JOB).values().stream()
+        .filter(job -> job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE)
+        .filter(job -> !Collections.disjoint(job.getVolumesList(), group.volumes()))
+        .filter(job -> StandbySettings.isStandby(job) ? job.hasRound() : job.hasStoppedAt())
+        .map(job -> StandbySettings.isStandby(job) ? job.getTargetNodeId() : job.getSourceNodeId())
+        .collect(Collectors.toSet());
   }
 
   /// Whether the node has data that a failover would have to set aside.
@@ -75,7 +135,7 @@ public final class StandbyTargets {
   /// Returns why no new standby of the group can begin, or null if one can.
   public @Nullable String whyNone(VolumeGroup group) {
     var obstacle = obstacle(group);
-    if (obstacle != null || best(group) != null) {
+    if (obstacle != null || best(group, -1) != null) {
       return obstacle;
     }
     var refusals =

@@ -147,7 +147,9 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
 
     /// Returns why the job can't go on with its nodes, or null if it can, or may wait for them.
     private @Nullable String loss(VolumeJob job) {
-      if (job.getSourceLost() && isReady(job.getSourceNodeId())) {
+      if (StandbySettings.isFailover(job)
+          ? FailoverRules.isNeedless(state, job)
+          : job.getSourceLost() && isReady(job.getSourceNodeId())) {
         var copy = job.getCheckpointId().isEmpty() ? "backup" : "checkpoint";
         return "node %s is back, and its data is newer than the %s"
             .formatted(
@@ -159,10 +161,18 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
         return "its standby has ended";
       }
       var isCopying = job.getPhase() == VOLUME_JOB_PHASE_COPYING;
+      var isHandOver = HandOverRules.isHandOver(job);
+      if (isHandOver
+          && isCopying
+          && isReady(job.getSourceNodeId())
+          && HandOverRules.occasion(state, job.getSourceNodeId()) == null) {
+        return "node %s can keep the volumes"
+            .formatted(VolumeJobs.nodeName(state, job.getSourceNodeId()));
+      }
       // While the tasks are stopped, the source can run them again without the target.
       var reason =
           VolumeJobRules.changesNode(job)
-              ? absence(job.getTargetNodeId(), isCopying ? PATIENCE : Duration.ZERO)
+              ? absence(job.getTargetNodeId(), isCopying && !isHandOver ? PATIENCE : Duration.ZERO)
               : null;
       var isCopied = job.getPhase() == VOLUME_JOB_PHASE_FINISHING && isThrough(job);
       return reason != null || !needsSource(job) || isCopied
@@ -188,7 +198,7 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
         fail(job, "the standby's node did not take over in time");
         return;
       }
-      if (isHeld(job) || !isThrough(job)) {
+      if (isHeld(job) || !isThrough(job) || awaitsOwner(job)) {
         return;
       }
       if (!VolumeJobs.stopsTasks(job)) {
@@ -223,6 +233,14 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
       plan.update(next.build());
       stop(job);
       isOver = true;
+    }
+
+    /// A failover that the leader began before the cluster stood still gives the owner its time too.
+    private boolean awaitsOwner(VolumeJob job) {
+      var owner = state.node(job.getSourceNodeId());
+      return job.getOrigin().equals(FailoverRules.ORIGIN)
+          && owner != null
+          && !isPast(now, Duration.between(now, FailoverRules.awaitedUntil(owner, now)));
     }
 
     /// A stack's volumes return together, once its rollback has stopped the services.
@@ -296,7 +314,8 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
         var isLast = !isStopping && VolumeJobs.isLost(state, job.getSourceNodeId());
         var obstacle = isLast ? null : obstacle(job, group(job));
         if (obstacle == null) {
-          plan.update(VolumeJobs.entering(job, VOLUME_JOB_PHASE_SWITCHING, now).build());
+          var switching = VolumeJobs.entering(job, VOLUME_JOB_PHASE_SWITCHING, now);
+          plan.update(StandbySuccession.named(state, switching).build());
         } else {
           fail(job, obstacle);
         }
@@ -345,7 +364,12 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
 
     private void switchOver(VolumeJob job) {
       var target = job.getTargetNodeId();
-      for (var task : elsewhere(job, target)) {
+      var behind = new LinkedHashSet<>(elsewhere(job, target));
+      if (StandbySettings.isFailover(job) && !VolumeJobs.isLost(state, job.getSourceNodeId())) {
+        // They are fenced, and on a disk that hangs they may never end.
+        behind.addAll(VolumeJobs.tasksOf(state, job));
+      }
+      for (var task : behind) {
         if (!task.getVolumesMoved()) {
           plan.update(task.toBuilder().setVolumesMoved(true).build());
           isOver = true;
@@ -355,13 +379,18 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
       // A failover to one of these standbys would undo the job. Its own lasts until it is
       // placed, or its node is lost: that node places the copy before it follows the standby's end.
       for (var standby : VolumeStandbys.of(state, job.getSourceNodeId(), job.getVolumesList())) {
-        if (isThrough(job)
-            || VolumeJobs.isLost(state, target)
-            || !standby.getId().equals(job.getStandbyId())) {
+        var isNeeded = !isThrough(job) && !VolumeJobs.isLost(state, target);
+        if (!(isNeeded && standby.getId().equals(job.getStandbyId()))
+            && !standby.getId().equals(job.getNextStandby().getId())) {
           var reason = "ended by " + VolumeJobs.describe(state, job);
           plan.update(VolumeStandbys.ended(state, standby, reason, now));
           isOver = true;
         }
+      }
+      var successor = isOver ? null : StandbySuccession.successor(state, job, now);
+      if (successor != null) {
+        plan.create(successor);
+        isOver = true;
       }
       if (isOver) {
         return;

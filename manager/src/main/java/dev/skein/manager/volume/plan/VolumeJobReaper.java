@@ -66,6 +66,7 @@ public final class VolumeJobReaper implements Planner {
       var isUsed = subjects.stream().anyMatch(subject -> isUsed(state, subject));
       if (isAwaited(state, job)
           || FailoverRules.isFailureOfOutage(state, job)
+          || VolumeJobs.hasSoughtShelter(state, job)
           || (isLatest && (isUsed || ++unused <= UNUSED_MAX))) {
         continue;
       }

@@ -31,6 +31,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Decides whether a job may begin or be cancelled. Of two jobs for one volume that were allowed at
@@ -77,14 +78,18 @@ public final class VolumeJobRules {
       draft.addAllClaims(group.claims());
     }
     if (draft.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE) {
-      draft.setStandbyId(standbyOnTarget(draft, group));
+      chooseMethod(draft, group);
+    } else {
+      draft.clearSpare();
     }
     var isRestore = draft.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE;
     var job =
         draft
             .setSourceNodeId(group.nodeId())
             .setSourceLost(
-                isRestore && !group.nodeId().isEmpty() && VolumeJobs.isLost(state, group.nodeId()))
+                isRestore
+                    && !group.nodeId().isEmpty()
+                    && (VolumeJobs.isLost(state, group.nodeId()) || !draft.getCause().isEmpty()))
             .setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_COPYING)
             .setPhaseSince(Times.timestamp(now))
             .build();
@@ -105,16 +110,27 @@ public final class VolumeJobRules {
     return job;
   }
 
-  /// Returns the id of the standby from which a move can go on, or "". Before its first round the
-  /// owner may have no lease, and a round of a failed move would allow a failover without one.
-  private String standbyOnTarget(VolumeJob.Builder move, VolumeGroup group) {
-    return VolumeStandbys.of(state, group.nodeId(), group.volumes()).stream()
+  /// A move goes on from a complete standby on its target. Before its first round the owner may have
+  /// no lease, and a round of a failed move would allow a failover without one.
+  private void chooseMethod(VolumeJob.Builder move, VolumeGroup group) {
+    var isCurrent = FeatureLevels.level(state.cluster()) >= Feature.FEATURE_MEANINGS_VALUE;
+    var hasRounds =
+        isCurrent
+            && Stream.of(group.nodeId(), move.getTargetNodeId())
+                .map(state::node)
+                .allMatch(node -> node != null && MoveTargets.movesByRounds(node));
+    VolumeStandbys.of(state, group.nodeId(), group.volumes()).stream()
         .filter(standby -> standby.getTargetNodeId().equals(move.getTargetNodeId()))
         .filter(standby -> standby.getVolumesList().equals(move.getVolumesList()))
-        .filter(standby -> standby.hasRound() && !move.getVerifyAll())
-        .map(VolumeJob::getId)
+        .filter(standby -> standby.hasRound() && (hasRounds || !move.getVerifyAll()))
         .findFirst()
-        .orElse("");
+        .ifPresent(
+            standby ->
+                move.setStandbyId(standby.getId())
+                    .setBaseId(standby.getBaseId())
+                    .setPredates(standby.getPredates()));
+    move.setByRounds(hasRounds && move.getStandbyId().isEmpty());
+    move.setSpare(move.getSpare() && isCurrent && VolumeStandbys.settings(state, group) != null);
   }
 
   /// Returns a new live migration, to be created in the state. Only this method decides whether a
@@ -260,8 +276,15 @@ public final class VolumeJobRules {
         job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE
             && changesNode(job)
             && FeatureLevels.level(source) >= Feature.FEATURE_MACHINES_VALUE;
-    var lack = isPassive ? null : MoveTargets.lack(source, method(job));
+    var lack = isPassive ? null : lack(source, job);
     return lack == null ? null : "node %s has the volume, but %s".formatted(name, lack);
+  }
+
+  private static @Nullable String lack(Node node, VolumeJob job) {
+    var lack = MoveTargets.lack(node, method(job));
+    return lack == null && method(job) == VolumeJobType.VOLUME_JOB_TYPE_MOVE && !job.getByRounds()
+        ? MoveTargets.lackOf("rsync", node)
+        : lack;
   }
 
   /// Returns the type of job whose programs copy this job's data.
@@ -299,7 +322,7 @@ public final class VolumeJobRules {
       }
     }
     var target = state.node(job.getTargetNodeId());
-    var refusal = target == null ? "it was removed" : targets.refusal(group, target, method(job));
+    var refusal = target == null ? "it was removed" : refusal(job, group, target, targets);
     return refusal == null
         ? null
         : "node %s can't take %s: %s"
@@ -309,5 +332,12 @@ public final class VolumeJobRules {
                     ? ServiceStates.replicaName(state, job.getTaskId())
                     : "volume " + String.join(", ", job.getVolumesList()),
                 refusal);
+  }
+
+  private static @Nullable String refusal(
+      VolumeJob job, VolumeGroup group, Node target, MoveTargets targets) {
+    var node = StandbySettings.isFailover(job) ? NodeStates.asActive(target) : target;
+    var refusal = targets.refusal(group, node, method(job));
+    return refusal != null || job.getVolumesCount() == 0 ? refusal : lack(node, job);
   }
 }

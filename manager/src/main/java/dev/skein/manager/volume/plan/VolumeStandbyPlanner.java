@@ -9,15 +9,19 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.upgrade.state.Reboots;
+import dev.skein.manager.volume.lease.LeaseVerdicts;
+import dev.skein.manager.volume.state.OwnerOutage;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.volume.StandbySettings;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.VolumeJob;
-import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
 import java.time.Duration;
@@ -29,8 +33,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 
-/// Gives each group that wants a standby exactly one, and begins the automatic failovers. A standby
-/// on a node that no longer suits it stays until its successor is complete. The standbys whose data
+/// Gives each group that wants a standby exactly one, and begins the automatic failovers and
+/// hand-overs. A standby on a node that no longer suits it stays until its successor is complete. The standbys whose data
 /// a job moves or replaces are ended by [VolumeJobPlanner], at the switch.
 public final class VolumeStandbyPlanner implements Planner {
   /// How long a standby's node may be down or drained before a full copy to another node begins.
@@ -109,10 +113,14 @@ public final class VolumeStandbyPlanner implements Planner {
     }
 
     private void look(VolumeGroup group, StandbyConfig settings, List<VolumeJob> standbys) {
-      var outdated = standbys.stream().filter(it -> !it.getStandby().equals(settings)).toList();
+      var outdated =
+          standbys.stream()
+              .map(it -> it.toBuilder().setStandby(settings).setFenced(isFenced(it)).build())
+              .filter(it -> !standbys.contains(it))
+              .toList();
       if (!outdated.isEmpty()) {
-        outdated.forEach(it -> plan.update(it.toBuilder().setStandby(settings).build()));
-      } else if (VolumeJobs.isLost(state, group.nodeId())) {
+        outdated.forEach(plan::update);
+      } else if (OwnerOutage.of(state, group.nodeId()) != null) {
         if (settings.getFailover() && !standbys.isEmpty()) {
           failOver(group.nodeId(), standbys.getFirst().getVolumes(0));
         }
@@ -120,9 +128,50 @@ public final class VolumeStandbyPlanner implements Planner {
         var others =
             standbys.stream().filter(it -> !it.getVolumesList().equals(group.volumes())).toList();
         others.forEach(standby -> end(standby, "the replicas use other volumes now"));
-        if (others.isEmpty()) {
+        if (others.isEmpty() && !handsOver(group)) {
           keepOne(group, settings, standbys);
         }
+      }
+    }
+
+    /// Whether the standby's lease has run out although its owner is not down. The owner can't tell,
+    /// because the leader would renew the lease of an owner that it hears.
+    private boolean isFenced(VolumeJob standby) {
+      var owner = state.node(standby.getSourceNodeId());
+      var target = state.node(standby.getTargetNodeId());
+      if (owner == null
+          || !standby.hasRound()
+          || NodeStates.isDown(owner)
+          || FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE) {
+        return false;
+      } else if (NodeStates.isRestarting(owner)) {
+        var isLong = target != null && LeaseVerdicts.mayBeLong(owner, target);
+        var lease = isLong ? StandbySettings.LONG_LEASE : StandbySettings.LEASE;
+        return !isRecent(owner.getStatus().getSince(), lease);
+      }
+      return VolumeStandbys.takeovers(state, standby)
+          .anyMatch(job -> !isRecent(job.getCreatedAt(), StandbySettings.LEASE));
+    }
+
+    /// Returns whether a move to the standby's node begins.
+    private boolean handsOver(VolumeGroup group) {
+      var occasion = HandOverRules.occasion(state, group.nodeId());
+      var refuge = VolumeStandbys.refuge(state, group.nodeId(), group.volumes());
+      var due = occasion == null ? null : HandOverRules.dueAt(state, group, occasion, now);
+      if (occasion == null || refuge == null || due == null || group.tasks().isEmpty()) {
+        return false;
+      } else if (now.isBefore(due)) {
+        plan.wake(KEY, due);
+        return false;
+      }
+      try {
+        var draft = DrainMovePlanner.draft(occasion.origin(), refuge.getTargetNodeId());
+        var move = rules.begin(draft.setCause(occasion.cause()), group);
+        plan.create(move.toBuilder().setId(ids.next()).build());
+        return true;
+      } catch (Rejection _) {
+        plan.wake(KEY, now.plus(LOOK_AGAIN));
+        return false;
       }
     }
 
@@ -154,22 +203,24 @@ public final class VolumeStandbyPlanner implements Planner {
           end(standby, "node %s has the standby now".formatted(name(kept.getTargetNodeId())));
         }
       }
-      var target = kept == null ? targets.best(group) : null;
+      var target = kept == null ? targets.best(group, roomToBeat(standbys)) : null;
       if (target != null) {
         targets.count(target.getId());
-        var standby =
-            VolumeJob.newBuilder()
-                .setId(ids.next())
-                .setType(StandbyTargets.TYPE)
-                .setSourceNodeId(group.nodeId())
-                .setTargetNodeId(target.getId())
-                .addAllVolumes(group.volumes())
-                .addAllClaims(group.claims())
-                .setStandby(settings);
         plan.create(
-            VolumeJobs.entering(standby.build(), VolumeJobPhase.VOLUME_JOB_PHASE_COPYING, now)
-                .build());
+            StandbyTargets.standby(ids.next(), group, target.getId(), settings, now).build());
       }
+    }
+
+    /// A standby that lacks room moves only to a node with more, so it can't tour full nodes.
+    private long roomToBeat(List<VolumeJob> standbys) {
+      var most = -1L;
+      for (var standby : standbys) {
+        var node = state.node(standby.getTargetNodeId());
+        if (node != null && NodeStates.isReady(node) && StandbyTargets.isCramped(standby, node)) {
+          most = Math.max(most, StandbyTargets.room(node));
+        }
+      }
+      return most;
     }
 
     /// Whether a standby may stay on its node. A short absence, as for a reboot, does not count,
@@ -177,6 +228,7 @@ public final class VolumeStandbyPlanner implements Planner {
     private boolean suits(VolumeGroup group, VolumeJob standby, boolean isNewest) {
       var node = state.node(standby.getTargetNodeId());
       return node != null
+          && !StandbyTargets.isCramped(standby, node)
           && (targets.refusal(group, node) == null || (isNewest && isBrieflyAway(node)));
     }
 
@@ -184,15 +236,15 @@ public final class VolumeStandbyPlanner implements Planner {
       if (Reboots.isAtWork(state, node.getId())) {
         return true;
       } else if (node.hasDrainStartedAt()) {
-        return isRecent(node.getDrainStartedAt());
+        return isRecent(node.getDrainStartedAt(), ABSENCE_MAX);
       } else if (NodeStates.isDown(node)) {
-        return isRecent(node.getStatus().getSince());
+        return isRecent(node.getStatus().getSince(), ABSENCE_MAX);
       }
       return !NodeStates.isReady(node) || node.getStatus().getShuttingDown();
     }
 
-    private boolean isRecent(Timestamp since) {
-      var end = new RecordedWait(Times.instant(since), ABSENCE_MAX).end(now);
+    private boolean isRecent(Timestamp since, Duration length) {
+      var end = new RecordedWait(Times.instant(since), length).end(now);
       if (now.isBefore(end)) {
         plan.wake(KEY, end);
       }
@@ -204,7 +256,7 @@ public final class VolumeStandbyPlanner implements Planner {
       var standby = Objects.requireNonNull(VolumeStandbys.best(state, nodeId, volume));
       var due = FailoverRules.dueAt(state, standby, now);
       plan.wake(KEY, now.isBefore(due) ? due : now.plus(LOOK_AGAIN));
-      if (now.isBefore(due) || FailoverRules.restraint(state, standby) != null) {
+      if (now.isBefore(due) || FailoverRules.restraint(state, standby, now) != null) {
         return;
       }
       try {

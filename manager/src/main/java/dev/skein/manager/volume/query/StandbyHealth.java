@@ -3,6 +3,7 @@ package dev.skein.manager.volume.query;
 import dev.skein.common.time.Times;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.plan.StandbyTargets;
+import dev.skein.manager.volume.state.OwnerOutage;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
@@ -58,6 +59,7 @@ public final class StandbyHealth {
       status.setCanFailOver(job.hasRound());
     } else {
       var delay = delay(job);
+      status.setCanFailOver(job.hasRound() && OwnerOutage.of(state, group.nodeId()) != null);
       status.setProblem(delay.isEmpty() ? misfit(group, job) : delay);
     }
     return status.build();
@@ -116,7 +118,7 @@ public final class StandbyHealth {
         || VolumeStandbys.of(state, group.nodeId(), group.volumes()).size() > 1) {
       return "";
     }
-    var refusal = targets().refusal(group, node);
+    var refusal = targets().refusalOfFailover(group, node);
     return refusal == null ? "" : "its node could not run the replica: " + refusal;
   }
 

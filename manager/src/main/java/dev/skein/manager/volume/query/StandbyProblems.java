@@ -1,19 +1,24 @@
 package dev.skein.manager.volume.query;
 
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_FAILED_OVER;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_FREEZE_RISK;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_STANDBY_BEHIND;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.plan.FailoverRules;
+import dev.skein.manager.volume.state.OwnerOutage;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.model.volume.StandbyText;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.StandbyStatus;
 import dev.skein.proto.v1.Task;
@@ -40,7 +45,33 @@ public record StandbyProblems(ClusterState state, Instant now) {
             .filter(node -> !NodeStates.isDown(node))
             .flatMap(node -> VolumeStandbys.wantedOn(seen.state(), node).stream())
             .flatMap(wanted -> finder.behind(wanted.group(), health, seen));
-    return Stream.concat(behind, finder.failovers()).toList();
+    return Stream.of(behind, finder.failovers(), finder.freezeRisks()).flatMap(it -> it).toList();
+  }
+
+  /// The standby's node and the quorum are the two that renew a lease, and here they fail together.
+  private Stream<Problem> freezeRisks() {
+    if (!Reboots.hasNoSpareManager(state)
+        || FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE) {
+      return Stream.empty();
+    }
+    return VolumeStandbys.all(state).stream()
+        .filter(job -> job.hasRound() && job.getClaimsCount() > 0)
+        .filter(job -> state.managers().contains(state.node(job.getTargetNodeId())))
+        .map(this::freezeRisk);
+  }
+
+  private Problem freezeRisk(VolumeJob standby) {
+    var owner = VolumeJobs.nodeName(state, standby.getSourceNodeId());
+    var service = standby.getClaims(0).getService();
+    var cause =
+        "If node %s fails, service %s is frozen on node %s, because %1$s holds its standby and the quorum can't spare %1$s."
+            .formatted(VolumeJobs.nodeName(state, standby.getTargetNodeId()), service, owner);
+    var repair =
+        "Have three managers. The third can be a small machine as a witness: run \"skein node update --availability drain --label-add skein.witness=true NODE\" and \"skein node promote NODE\".";
+    var name = owner + "/" + standby.getVolumes(0);
+    return Problems.degraded(PROBLEM_TYPE_FREEZE_RISK, "volume", name, cause, repair)
+        .setService(service)
+        .build();
   }
 
   /// Makes at most one problem for a group, since its volumes share their standby.
@@ -97,9 +128,11 @@ public record StandbyProblems(ClusterState state, Instant now) {
     var owner = VolumeJobs.nodeName(state, job.getSourceNodeId());
     var volume = job.getVolumes(0);
     var cause =
-        "Volume %s has failed over from node %s to node %s, and lacks %s."
+        (job.getVolumesCount() == 1
+                ? "Volume %s has failed over from node %s to node %s, and lacks %s."
+                : "The volumes %s have failed over from node %s to node %s, and lack %s.")
             .formatted(
-                volume,
+                String.join(", ", job.getVolumesList()),
                 owner,
                 VolumeJobs.nodeName(state, job.getTargetNodeId()),
                 StandbyText.loss(job, owner));
@@ -116,7 +149,7 @@ public record StandbyProblems(ClusterState state, Instant now) {
   public @Nullable String advice(Task task) {
     for (var job : VolumeStandbys.all(state)) {
       var owner = job.getSourceNodeId();
-      if (VolumeJobs.isLost(state, owner) && VolumeJobs.concerns(state, job, task)) {
+      if (OwnerOutage.of(state, owner) != null && VolumeJobs.concerns(state, job, task)) {
         var group = VolumeGroup.of(state, owner, job.getVolumesList());
         if (group.tasks().contains(task)) {
           return advice(group, job.getVolumes(0));

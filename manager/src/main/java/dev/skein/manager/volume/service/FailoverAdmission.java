@@ -5,10 +5,11 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.FailoverRules;
+import dev.skein.manager.volume.plan.StandbySuccession;
+import dev.skein.manager.volume.state.OwnerOutage;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.FailoverVolumeRequest;
 import dev.skein.proto.v1.Node;
@@ -28,6 +29,10 @@ record FailoverAdmission(FailoverVolumeRequest request, String id, Instant now)
     var job = failover.job().toBuilder().setId(id).build();
     var changes = new ArrayList<Change>();
     var warnings = new ArrayList<>(MoveRules.warnings(job, request.getName()));
+    var standby = state.objects(Kinds.VOLUME_JOB).get(job.getStandbyId());
+    if (standby != null && !standby.getPredates().isEmpty()) {
+      warnings.add(StandbySuccession.OUTDATED);
+    }
     for (var other : failover.abandoned()) {
       changes.add(ChangeSets.update(Kinds.VOLUME_JOB, other));
       warnings.add("this ends " + VolumeJobs.describe(state, other));
@@ -52,7 +57,7 @@ record FailoverAdmission(FailoverVolumeRequest request, String id, Instant now)
       throw Rejection.notFound(
           "no replica has a volume %s on %s", name, from.isEmpty() ? "any node" : "node " + from);
     }
-    var lost = owners.stream().filter(NodeStates::isDown).toList();
+    var lost = owners.stream().filter(node -> OwnerOutage.of(state, node.getId()) != null).toList();
     var meant = lost.isEmpty() ? owners : lost;
     if (meant.size() > 1) {
       throw Rejection.invalid(

@@ -49,6 +49,7 @@ final class MoveRules {
         .setType(VolumeJobType.VOLUME_JOB_TYPE_MOVE)
         .setBytesPerSecond(rate)
         .setKeepOld(keep)
+        .setSpare(!request.hasKeepOld())
         .setVerifyAll(request.getVerifyAll());
   }
 

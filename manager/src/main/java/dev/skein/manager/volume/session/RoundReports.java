@@ -61,7 +61,7 @@ final class RoundReports {
     }
     var next = job.toBuilder().setRound(round);
     if (StandbySettings.isStandby(job)) {
-      next.clearMessage();
+      next.clearMessage().clearMessageCode().clearPredates();
     }
     if (job.hasLostAt() && Times.compare(job.getLostAt(), round.getInstant()) < 0) {
       // The owner was only cut off from the leader, and may have written until its lease ran out.

@@ -15,6 +15,7 @@ import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskImages;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.AgentMessage;
@@ -300,10 +301,25 @@ public final class VolumeFeed implements NodeFeed {
         order.addImagesBuilder().setServiceId(service.getId()).addAllNames(names);
       }
     }
+    if (job.hasNextStandby()) {
+      order.setNextStandbyName(VolumeJobs.nodeName(state, job.getNextStandby().getNodeId()));
+    }
+    var standby = state.objects(Kinds.VOLUME_JOB).get(StandbySettings.standbyId(job));
+    if (standby != null && nodeId.equals(job.getTargetNodeId())) {
+      order.setLeaseExtensions(standby.getLeaseExtensions());
+    }
+    if (isStandby && source != null && source.getStatus().getShuttingDown()) {
+      order.setLastRound(job.hasRound() && staysUp(job.getTargetNodeId()));
+    }
     if (Migrations.is(job)) {
       addMachine(order, job, nodeId);
     }
     return order;
+  }
+
+  private boolean staysUp(String nodeId) {
+    var node = state.node(nodeId);
+    return node != null && NodeStates.isReady(node) && !node.getStatus().getShuttingDown();
   }
 
   private void addMachine(VolumeOrder.Builder order, VolumeJob job, String nodeId) {

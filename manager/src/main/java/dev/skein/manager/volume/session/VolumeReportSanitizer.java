@@ -70,6 +70,7 @@ public final class VolumeReportSanitizer {
         && (StandbySettings.isStandby(job) || StandbySettings.isFailover(job))) {
       addRound(intake, told, taken);
     }
+    taken.setNoRoom(told.getNoRoom() && nodeId.equals(job.getTargetNodeId()));
     if (progress.hasFrozen()) {
       taken.getProgressBuilder().setFrozen(progress.getFrozen());
     }

@@ -5,6 +5,7 @@ import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.code.MessageCodes;
 import dev.skein.model.volume.BackupSettings;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Change;
@@ -12,6 +13,7 @@ import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.Version;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobCode;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.proto.v1.VolumeReport;
@@ -175,7 +177,13 @@ final class VolumeReportWriter {
     var message = "node %s: %s".formatted(VolumeJobs.nodeName(state, nodeId), error);
     if (StandbySettings.isStandby(job) && !VolumeJobs.isFinished(job)) {
       var standby = RoundReports.withRound(job, report, now);
-      return error.isEmpty() ? standby : standby.toBuilder().setMessage(message).build();
+      var code =
+          report.getNoRoom() && MessageCodes.areStored(state.cluster())
+              ? VolumeJobCode.VOLUME_JOB_CODE_NO_ROOM
+              : VolumeJobCode.VOLUME_JOB_CODE_UNSPECIFIED;
+      return error.isEmpty()
+          ? standby
+          : standby.toBuilder().setMessage(message).setMessageCode(code).build();
     }
     if (!error.isEmpty()) {
       return VolumeJobs.isBeforeSwitch(job) ? VolumeJobs.failed(job, message, now) : job;

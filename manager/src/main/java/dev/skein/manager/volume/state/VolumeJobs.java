@@ -119,8 +119,30 @@ public final class VolumeJobs {
         || VolumeStandbys.refuge(state, node.getId(), volumes) != null;
   }
 
+  /// Whether the job is a failover onto a node whose drain had begun already.
+  public static boolean hasSoughtShelter(ClusterState state, VolumeJob job) {
+    var node = StandbySettings.isFailover(job) ? state.node(job.getTargetNodeId()) : null;
+    return node != null
+        && node.hasDrainStartedAt()
+        && job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_FAILED
+        && Times.compare(job.getUpdatedAt(), node.getDrainStartedAt()) >= 0;
+  }
+
+  /// Whether a replica runs on a drained node until a move takes it, because it has failed over to
+  /// there.
+  public static boolean shelters(ClusterState state, Node node, Task task) {
+    return node.hasDrainStartedAt()
+        && !node.getStatus().getShuttingDown()
+        && state.objects(Kinds.VOLUME_JOB).values().stream()
+            .filter(job -> job.getTargetNodeId().equals(node.getId()))
+            .anyMatch(job -> hasSoughtShelter(state, job) && concerns(state, job, task));
+  }
+
   /// Whether the node's drain lets a replica with volumes run until its move.
   public static boolean keepsReplica(ClusterState state, Node node, Task task, Instant now) {
+    if (shelters(state, node, task)) {
+      return true;
+    }
     var spec = node.getSpec();
     return node.hasDrainStartedAt()
         && task.getSlot() > 0
@@ -152,7 +174,10 @@ public final class VolumeJobs {
                 (isFinished(job) || job.getUploading())
                     && stopsTasks(job)
                     && job.getType() != VolumeJobType.VOLUME_JOB_TYPE_MIGRATION)
-        .filter(job -> Times.compare(job.getCreatedAt(), task.getCreatedAt()) <= 0)
+        .filter(
+            job ->
+                StandbySettings.isFailover(job)
+                    || Times.compare(job.getCreatedAt(), task.getCreatedAt()) <= 0)
         .filter(job -> Times.compare(task.getCreatedAt(), job.getUpdatedAt()) <= 0)
         .anyMatch(job -> concerns(state, job, task));
   }

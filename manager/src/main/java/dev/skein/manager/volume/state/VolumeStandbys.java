@@ -1,11 +1,14 @@
 package dev.skein.manager.volume.state;
 
 import dev.skein.common.time.Times;
+import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.StandbyConfig;
+import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
@@ -155,7 +158,10 @@ public final class VolumeStandbys {
         .filter(
             standby -> {
               var node = state.node(standby.getTargetNodeId());
-              return node != null && !NodeStates.isDown(node) && NodeStates.isActive(node);
+              return node != null
+                  && !NodeStates.isDown(node)
+                  && NodeStates.isActive(node)
+                  && !NodeConditions.failsStarts(node);
             })
         .findFirst()
         .orElse(null);
@@ -165,10 +171,32 @@ public final class VolumeStandbys {
   /// not expire.
   public static VolumeJob ended(ClusterState state, VolumeJob standby, String reason, Instant now) {
     var ended = VolumeJobs.entering(standby, VolumeJobPhase.VOLUME_JOB_PHASE_DONE, now);
-    if (!VolumeJobs.isLost(state, standby.getSourceNodeId())) {
+    if (!VolumeJobs.isLost(state, standby.getSourceNodeId())
+        && takeovers(state, standby).findAny().isEmpty()) {
       ended.setKeepOld(Times.proto(VolumeJobs.KEEP_OLD));
     }
-    return ended.setMessage(reason).build();
+    return ended.setMessage(reason).clearMessageCode().build();
+  }
+
+  /// Returns the jobs that take the standby's volumes from their owner without its help.
+  public static Stream<VolumeJob> takeovers(ClusterState state, VolumeJob standby) {
+    return VolumeJobs.takingFrom(state, standby.getSourceNodeId())
+        .filter(job -> !Collections.disjoint(job.getVolumesList(), standby.getVolumesList()));
+  }
+
+  /// Whether a task that counts as running is frozen for want of its lease.
+  public static boolean isFenced(ClusterState state, Task task) {
+    if (!TaskStates.isRunning(task)) {
+      return false;
+    }
+    var service = state.service(task.getServiceId());
+    var hasMounts =
+        service != null
+            && service.getSpec().getTaskTemplate().getContainerSpec().getMountsCount() > 0;
+    return hasMounts
+        && (task.getVolumesMoved()
+            || withPrefix(state, UniqueClaims.STANDBYS + task.getNodeId()).stream()
+                .anyMatch(it -> it.getFenced() && VolumeJobs.concerns(state, it, task)));
   }
 
   private static List<VolumeJob> withPrefix(ClusterState state, String prefix) {

@@ -166,7 +166,7 @@ class FailoverTest {
         "z",
         node ->
             node.setStatus(node.getStatus().toBuilder().setMessageCode(code).setMessage(message)));
-    world.pass(FailoverRules.SHUTDOWN_WAIT.minusSeconds(1));
+    world.pass(FailoverRules.BOOT_WAIT.minusSeconds(1));
     assertWaits("it waits for the node");
     world.pass(Duration.ofSeconds(1));
     assertThat(failover().getOrigin()).isEqualTo(FailoverRules.ORIGIN);

@@ -74,6 +74,12 @@ public enum JobStep {
   UNDO,
   /// See [StandbyLeases#promise].
   PROMISE,
+  /// Makes a former job's old copy the standby's first round, unless the standby has a round.
+  INHERIT,
+
+  /// Takes the lease of the job's next standby, which allows a failover from its beginning.
+  HOLD,
+
   /// Writes the standby's committed round into its copy, and tells which round the copy has.
   APPLY,
   /// Waits until the next round is due. The state machine takes this step by itself.
@@ -123,6 +129,9 @@ public enum JobStep {
     }
     if (job.getTargetNodeId().equals(nodeId)) {
       steps.addAll(job.getStandbyId().isEmpty() ? ofTarget(job) : StandbySteps.ofTaker(job));
+      if (job.hasNextStandby() && steps.contains(PLACE)) {
+        steps.add(steps.indexOf(PLACE), HOLD);
+      }
     }
     return steps;
   }

@@ -28,6 +28,14 @@ record StandbyCopies(VolumeStaging staging) {
     return copy.round();
   }
 
+  /// A standby whose base has gone begins with a full copy.
+  void inherit(VolumeJob job) throws IOException {
+    var copy = copy(job);
+    if (copy.round() == null && staging.standbys().inherit(job, copy.volumes())) {
+      copy.adopt();
+    }
+  }
+
   /// Returns the standby's directory. A first round fails if a volume is in the way, so that the
   /// user hears of it long before a failover.
   Path beginRound(VolumeJob job) throws IOException {

@@ -3,6 +3,7 @@ package dev.skein.worker.volume.job;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Set;
 
 /// The leases that keep two copies of a volume from serving at once. Each call can be repeated, and
@@ -17,7 +18,9 @@ public interface StandbyLeases {
   void promise(VolumeOrder standby) throws IOException;
 
   /// On the standby's node: grants no renewal after this call has returned.
-  void refuse(String standbyId) throws IOException;
+  ///
+  /// @return for how long the owner's tasks may still run
+  Duration refuse(VolumeOrder failover) throws IOException;
 
   /// On the standby's node: ends [#refuse], after a failover that has failed.
   void resume(String standbyId) throws IOException;

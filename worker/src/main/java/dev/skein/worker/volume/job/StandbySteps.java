@@ -18,10 +18,12 @@ import static dev.skein.worker.volume.job.JobStep.SHELVE;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeOrder;
+import java.util.ArrayList;
 import java.util.List;
 
 /// Lists the [JobStep]s of standbys, and of the moves and failovers that take a standby's copy.
-final class StandbySteps {
+public final class StandbySteps {
   /// The standby's node repeats these steps.
   static final List<JobStep> ROUND = List.of(APPLY, AWAIT_ROUND, FETCH, COMMIT);
 
@@ -39,8 +41,33 @@ final class StandbySteps {
       return repeats(job) ? List.of(SERVE) : List.of();
     }
     return repeats(job)
-        ? List.of(PROMISE, APPLY, AWAIT_ROUND, FETCH, COMMIT)
+        ? inheriting(job, PROMISE, APPLY, AWAIT_ROUND, FETCH, COMMIT)
         : List.of(FORGET, SHELVE);
+  }
+
+  private static List<JobStep> inheriting(VolumeJob job, JobStep... steps) {
+    var all = new ArrayList<>(List.of(steps));
+    if (!job.getBaseId().isEmpty()) {
+      all.add(all.indexOf(APPLY), JobStep.INHERIT);
+    }
+    return all;
+  }
+
+  /// Returns the order with which a job's target holds the lease of the next standby.
+  public static VolumeOrder next(VolumeOrder order) {
+    var job = order.getJob();
+    var standby =
+        VolumeJob.newBuilder()
+            .setId(job.getNextStandby().getId())
+            .setSourceNodeId(job.getTargetNodeId())
+            .setTargetNodeId(job.getNextStandby().getNodeId())
+            .addAllVolumes(job.getVolumesList())
+            .setBaseId(job.getNextStandby().getBaseId());
+    return VolumeOrder.newBuilder()
+        .setJob(standby)
+        .setSourceName(order.getTargetName())
+        .setTargetName(order.getNextStandbyName())
+        .build();
   }
 
   /// Returns the target's steps in a move or a failover.
@@ -52,11 +79,11 @@ final class StandbySteps {
       return JobStep.hasPlaced(job) ? List.of() : List.of(APPLY, PLACE);
     } else if (StandbySettings.isFailover(job)) {
       return phase == VolumeJobPhase.VOLUME_JOB_PHASE_COPYING
-          ? List.of(RESERVE, REFUSE, APPLY, AWAIT_LEASE)
+          ? inheriting(job, RESERVE, REFUSE, APPLY, AWAIT_LEASE)
           : List.of();
     }
     return phase == VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING
         ? List.of()
-        : List.of(RESERVE, APPLY, FETCH, COMMIT, APPLY);
+        : inheriting(job, RESERVE, APPLY, FETCH, COMMIT, APPLY);
   }
 }

@@ -5,6 +5,7 @@ import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeReport;
+import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -43,6 +44,11 @@ public sealed interface VolumeJobEvent {
   ///
   /// @param round null if the standby has no complete round
   record Applied(@Nullable StandbyRound round) implements StepEnded {}
+
+  /// The success of [JobStep#REFUSE].
+  ///
+  /// @param left for how long the owner's tasks may still run
+  record Refused(Duration left) implements StepEnded {}
 
   /// The success of any other step, with its contribution to the phase's report.
   record Succeeded(VolumeReport result) implements StepEnded {}

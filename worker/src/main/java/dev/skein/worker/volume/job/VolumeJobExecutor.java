@@ -31,6 +31,7 @@ public final class VolumeJobExecutor implements AutoCloseable {
 
   /// The dependencies of a volume job.
   ///
+  /// @param copier copies for the moves that take no standby's copy
   /// @param rounds carries the rounds of standbys; it pulls into a standby's directory
   /// @param reports sends a report to the leader, or drops it; must not block
   /// @param patience see [#PATIENCE]
@@ -131,6 +132,11 @@ public final class VolumeJobExecutor implements AutoCloseable {
     } finally {
       tell(job.getId(), end);
     }
+  }
+
+  /// Returns the latest orders.
+  public synchronized List<VolumeOrder> orders() {
+    return scheduler.orders();
   }
 
   /// Returns advice for each volume that is sealed by a job without an order. Blocks.

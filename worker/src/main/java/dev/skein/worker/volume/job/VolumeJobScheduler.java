@@ -4,6 +4,7 @@ import dev.skein.common.time.Times;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeOrders;
 import dev.skein.worker.volume.job.VolumeJobState.Stage;
 import java.time.Duration;
@@ -88,12 +89,19 @@ public final class VolumeJobScheduler {
     return closed && jobs.isEmpty();
   }
 
-  /// Returns whether a job has an order or still works, or is the standby or the checkpoint of such
-  /// a job.
+  /// Returns whether a job has an order or still works, or is the standby, the base or the
+  /// checkpoint of such a job.
   boolean isOrdered(String jobId) {
     return jobs.containsKey(jobId)
         || takersOf(jobId).findAny().isPresent()
-        || jobs.values().stream().anyMatch(other -> other.job.getCheckpointId().equals(jobId));
+        || jobs.values().stream()
+            .map(other -> other.job)
+            .anyMatch(job -> job.getCheckpointId().equals(jobId) || job.getBaseId().equals(jobId));
+  }
+
+  /// Returns the latest orders of the jobs that are not dismissed.
+  public List<VolumeOrder> orders() {
+    return jobs.values().stream().filter(it -> !it.dismissed).map(it -> it.order).toList();
   }
 
   /// Returns whether it is certain that the job has no order and does not work.
@@ -181,11 +189,17 @@ public final class VolumeJobScheduler {
   }
 
   /// Returns whether an earlier job has yet to unseal, place, retire or delete one of the volumes.
+  /// An ended standby holds up only the jobs that may begin with its copy.
   private boolean hasEarlierWork(VolumeJob job) {
     return jobs.values().stream()
         .filter(other -> other.working)
         .map(other -> other.order.getJob())
-        .filter(other -> JobStep.isDecided(other) && !StandbySettings.isStandby(other))
+        .filter(JobStep::isDecided)
+        .filter(
+            other ->
+                !StandbySettings.isStandby(other)
+                    || other.getId().equals(job.getBaseId())
+                    || (StandbySteps.repeats(job) && job.getTargetNodeId().equals(unordered.nodeId)))
         .filter(
             other ->
                 !JobStep.isDecided(job)

@@ -79,10 +79,10 @@ final class VolumeJobState implements Cloneable {
 
   RoundHistory rounds = RoundHistory.NONE;
 
-  /// When the latest [JobStep#FETCH] began, and when the latest [JobStep#REFUSE] ended.
+  /// When the latest [JobStep#FETCH] began, and when the lease ends after [JobStep#REFUSE].
   Instant fetchedAt = Instant.EPOCH;
 
-  Instant refusedAt = Instant.EPOCH;
+  Instant leaseEndsAt = Instant.EPOCH;
 
   /// The port at which the job serves; null if it does not serve.
   @Nullable Integer port;

@@ -98,10 +98,13 @@ final class VolumeJobStateMachine {
   /// New settings and a new address take effect at once, but new settings let a round go on.
   private void standbyOrdered(VolumeOrder before) {
     var order = state.order;
-    var isChanged = !order.getJob().getStandby().equals(state.job.getStandby());
+    var isChanged =
+        !order.getJob().getStandby().equals(state.job.getStandby())
+            || order.getLastRound() != before.getLastRound();
     state.job = order.getJob();
     if (order.getSourcePort() != before.getSourcePort()
         || !order.getSourceAddr().equals(before.getSourceAddr())
+        || order.getLeaseExtensions() != before.getLeaseExtensions()
         || (isChanged && !(state.isTarget() && state.stage == Stage.RUNNING))) {
       supersede(false);
     }
@@ -191,7 +194,7 @@ final class VolumeJobStateMachine {
         }
       }
       case AWAIT_ROUND -> awaitRound();
-      case AWAIT_LEASE -> awaitTime(state.refusedAt.plus(StandbySettings.TAKEOVER_WAIT));
+      case AWAIT_LEASE -> awaitTime(state.leaseEndsAt.plus(StandbySettings.MARGIN));
       case PULL, FETCH, RESTORE, BACK_UP -> {
         if (state.job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_COPYING) {
           enter(Stage.AWAITING_SLOT);
@@ -265,6 +268,10 @@ final class VolumeJobStateMachine {
             proceed(rest().filter(step -> !complete || !JobStep.FILLING.contains(step)));
         case VolumeJobEvent.Inspected(var volumes) -> inspected(volumes);
         case VolumeJobEvent.Applied(var round) -> applied(round);
+        case VolumeJobEvent.Refused(var left) -> {
+          state.leaseEndsAt = now.plus(left);
+          proceed(rest());
+        }
         // The last round of a move needs no freeze.
         case VolumeJobEvent.Failed(AbandonedRoundException _)
             when state.pulls(state.started)
@@ -288,9 +295,7 @@ final class VolumeJobStateMachine {
 
   /// A backup that has made local copies lets the tasks have their volumes before the upload.
   private void succeeded(VolumeReport result) {
-    if (state.started == JobStep.REFUSE) {
-      state.refusedAt = now;
-    } else if (state.started == JobStep.COMMIT) {
+    if (state.started == JobStep.COMMIT) {
       state.rounds = state.rounds.committed(state.fetchedAt);
       state.report = null;
       state.loggedFailure = "";
@@ -354,11 +359,11 @@ final class VolumeJobStateMachine {
       say("trying again: " + why);
       pause(Stage.AWAITING_RETRY, RETRY_MAX);
     } else if (StandbySteps.repeats(state.job)) {
-      state.rounds = state.rounds.failed(why);
+      state.rounds = state.rounds.failed(why, cause instanceof VolumeCopier.PermanentFailure);
       send(VolumeReport.newBuilder());
       // If both nodes answered each order with their errors, the job would change for ever.
       state.report = state.isTarget() ? state.report : null;
-      pause(Stage.AWAITING_RETRY, state.rounds.retryPause(state.job, cause));
+      pause(Stage.AWAITING_RETRY, state.rounds.retryPause(state.order, cause));
     } else {
       finish(VolumeReport.newBuilder().setError(why).build());
     }
@@ -387,7 +392,7 @@ final class VolumeJobStateMachine {
   /// Without the owner's port, waits for the order that brings it.
   private void awaitRound() {
     if (state.order.getSourcePort() != 0) {
-      awaitTime(state.rounds.nextRound(state.job));
+      awaitTime(state.rounds.nextRound(state.order));
     } else {
       say("waiting for node " + state.order.getSourceName());
       enter(Stage.IDLE);

@@ -75,7 +75,11 @@ final class VolumeStepExecutor {
       case COMMIT -> standbys.commit(job);
       case FORGET -> leases.forget(job);
       case SHELVE -> standbys.shelve(job);
-      case REFUSE -> leases.refuse(job.getStandbyId());
+      case INHERIT -> standbys.inherit(job);
+      case HOLD -> leases.hold(StandbySteps.next(order));
+      case REFUSE -> {
+        return new VolumeJobEvent.Refused(leases.refuse(order));
+      }
       case RESUME -> leases.resume(job.getStandbyId());
       case DEPOSE -> leases.depose(job);
       case AWAIT_ROUND, AWAIT_LEASE -> throw new IllegalArgumentException(step + " only waits");

@@ -3,15 +3,18 @@ package dev.skein.worker.volume.lease;
 import dev.skein.common.time.Backoff;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.model.volume.StandbySettings;
+import dev.skein.proto.v1.LeaseTerm;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.PromisedLease;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Set;
@@ -24,7 +27,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Keeps the [StandbyPromise]s of this node. A thread for each promise keeps a link to the owner,
-/// and answers there without the lock or the disk. Thread-safe.
+/// and answers there. Only long leases need the lock and the disk. Thread-safe.
 final class LeaseGrantor implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LeaseGrantor.class);
 
@@ -39,6 +42,10 @@ final class LeaseGrantor implements AutoCloseable {
   /// The ended standbys whose owners have yet to say that they hold no lease.
   private final Map<String, CountDownLatch> releases = new ConcurrentHashMap<>();
 
+  /// The standbys whose owners have a link, and have not got a long lease in its latest answer.
+  private final Set<String> unextended = ConcurrentHashMap.newKeySet();
+
+  private volatile boolean stopping;
   private volatile boolean closed;
 
   /// Goes on with the promises in the directory.
@@ -46,18 +53,19 @@ final class LeaseGrantor implements AutoCloseable {
     this.directory = directory;
     this.transfers = transfers;
     ChecksummedFile.readAll(directory, NodeLeases::isRecord, PromisedLease::parseFrom)
-        .forEach(record -> put(record.getStandbyId(), new StandbyPromise(record)));
+        .forEach(record -> put(record.getStandbyId(), new StandbyPromise(record, NodeLeases.now())));
   }
 
   /// The change counts at once, and is on the disk when this returns.
   synchronized void change(String id, UnaryOperator<StandbyPromise> change) throws IOException {
+    var before = promise(id).record();
     var next = change.apply(promise(id));
+    if (next.record().getLeaseExtensions() != before.getLeaseExtensions()) {
+      unlink(id);
+    }
     if (next.equals(StandbyPromise.NONE)) {
       promises.remove(id);
-      var link = links.get(id);
-      if (link != null) {
-        link.close();
-      }
+      unlink(id);
       Files.deleteIfExists(directory.resolve(id));
       return;
     }
@@ -68,6 +76,30 @@ final class LeaseGrantor implements AutoCloseable {
     if (!Files.exists(file) || !Arrays.equals(bytes, ChecksummedFile.read(file))) {
       ChecksummedFile.write(file, bytes, true);
     }
+  }
+
+  private void unlink(String id) {
+    var link = links.remove(id);
+    if (link != null) {
+      link.close();
+    }
+  }
+
+  /// Grants no more, and returns for how long the owner's tasks may still run.
+  synchronized Duration refuse(VolumeOrder failover) throws IOException {
+    var id = failover.getJob().getStandbyId();
+    change(id, promise -> promise.told(failover, NodeLeases.now()).refused());
+    return promise(id).left(NodeLeases.now());
+  }
+
+  /// Grants long leases from now on, because the daemon is about to stop.
+  void prepareStop() {
+    stopping = true;
+  }
+
+  /// Whether each owner that asks this node has got a long lease.
+  boolean mayStop() {
+    return unextended.isEmpty();
   }
 
   /// Releases the owner first, who may reach no leader. An owner that has not asked for the time of
@@ -86,8 +118,28 @@ final class LeaseGrantor implements AutoCloseable {
     change(id, _ -> StandbyPromise.NONE);
   }
 
-  private LeaseVerdict verdict(String id) {
-    return releases.containsKey(id) ? LeaseVerdict.LEASE_VERDICT_RELEASED : promise(id).verdict();
+  private LeaseVerdict verdict(String id, LeaseLink link, LeaseTerm term) {
+    if (releases.containsKey(id)) {
+      return LeaseVerdict.LEASE_VERDICT_RELEASED;
+    }
+    var isStopping = stopping;
+    var promise = promise(id);
+    return promise.asked(term, isStopping, NodeLeases.now()).equals(promise)
+        ? promise.verdict(term, isStopping)
+        : storedVerdict(id, link, term, isStopping);
+  }
+
+  private synchronized LeaseVerdict storedVerdict(
+      String id, LeaseLink link, LeaseTerm term, boolean isStopping) {
+    try {
+      if (link.equals(links.get(id)) && !closed) {
+        change(id, promise -> promise.asked(term, isStopping, NodeLeases.now()));
+        return promise(id).verdict(term, isStopping);
+      }
+    } catch (IOException e) {
+      LOG.warn("cannot store the lease of standby {}: {}", id, e.getMessage());
+    }
+    return promise(id).verdict(LeaseTerm.LEASE_TERM_UNSPECIFIED, false);
   }
 
   void retain(Set<String> ids) {
@@ -120,11 +172,18 @@ final class LeaseGrantor implements AutoCloseable {
       try (var stream = transfers.link(record.getOwner(), request)) {
         var link = new LeaseLink(stream);
         links.put(id, link);
-        while (promise(id).record().getOwner().equals(record.getOwner())) {
-          link.answerNext(() -> verdict(id));
+        // A link from before a leader's long lease may bring a request from before it too.
+        while (promise(id).record().getOwner().equals(record.getOwner())
+            && promise(id).record().getLeaseExtensions() == record.getLeaseExtensions()) {
+          var verdict = link.answerNext(term -> verdict(id, link, term));
+          var _ =
+              verdict == LeaseVerdict.LEASE_VERDICT_GRANTED
+                  ? unextended.add(id)
+                  : unextended.remove(id);
         }
       } catch (IOException e) {
         LOG.debug("standby {} has no link to its owner: {}", id, e.getMessage());
+        unextended.remove(id);
         refusals = e instanceof TransferStream.Refusal ? refusals + 1 : 0;
         var release = releases.get(id);
         if (refusals > 0 && release != null) {
@@ -134,6 +193,7 @@ final class LeaseGrantor implements AutoCloseable {
       }
     }
     links.remove(id);
+    unextended.remove(id);
   }
 
   @Override

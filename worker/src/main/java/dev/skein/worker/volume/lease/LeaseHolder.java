@@ -3,10 +3,12 @@ package dev.skein.worker.volume.lease;
 import dev.skein.common.time.GoDuration;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.process.IoRunnable;
-import dev.skein.host.process.ProcFs;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.HeldLease;
+import dev.skein.proto.v1.LeaseTerm;
 import dev.skein.proto.v1.LeaseVerdict;
+import dev.skein.proto.v1.RenewalAnswer;
+import dev.skein.proto.v1.RenewalRequest;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeLeasesGrpc;
@@ -19,7 +21,6 @@ import dev.skein.worker.volume.store.VolumeStore;
 import io.grpc.Channel;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -232,8 +233,9 @@ final class LeaseHolder implements AutoCloseable {
   private synchronized void feed(Lease lease, Function<OwnerLease, List<OwnerLease.Effect>> event) {
     for (var effect : closed ? List.<OwnerLease.Effect>of() : event.apply(lease.machine)) {
       switch (effect) {
-        case OwnerLease.AskStandby(var sentAt) -> askStandby(lease, sentAt);
-        case OwnerLease.AskLeader(var sentAt) -> askLeader(lease, sentAt, managers.get());
+        case OwnerLease.AskStandby(var sentAt, var term) -> askStandby(lease, sentAt, term);
+        case OwnerLease.AskLeader asked -> askLeader(lease, asked, managers.get());
+        case OwnerLease.Shorten(var deadline) -> shorten(lease, deadline);
         case OwnerLease.Extend _ -> tryEnforce();
         case OwnerLease.Kill _ -> beside(lease, () -> kill(lease.volumes()));
         case OwnerLease.Release _ -> release(lease);
@@ -254,32 +256,70 @@ final class LeaseHolder implements AutoCloseable {
     Thread.ofVirtual().name("volume-lease").start(logged);
   }
 
-  private void askStandby(Lease lease, long sentAt) {
-    if (lease.link == null || !lease.link.ask(sentAt)) {
+  private void shorten(Lease lease, long deadline) {
+    tryEnforce();
+    try {
+      for (var taskId : store.holders(lease.volumes())) {
+        fences.limit(taskId, deadline);
+      }
+      lease.machine.shortened();
+    } catch (IOException e) {
+      LOG.debug("standby {} keeps its long lease for now", lease.id(), e);
+    }
+  }
+
+  /// Asks for long leases from now on.
+  synchronized void prepareStop() {
+    leases.values().forEach(lease -> feed(lease, machine -> machine.prepareStop(now())));
+  }
+
+  /// Returns the volumes whose tasks lack a long lease.
+  synchronized List<String> unextended() {
+    return leases.values().stream()
+        .filter(lease -> lease.machine.deadline() > now() && !lease.machine.isLong(now()))
+        .flatMap(lease -> lease.volumes().stream())
+        .toList();
+  }
+
+  private void askStandby(Lease lease, long sentAt, LeaseTerm term) {
+    if (lease.link == null || !lease.link.ask(sentAt, term)) {
       feed(lease, it -> it.standbyAnswered(sentAt, LeaseVerdict.LEASE_VERDICT_WAIT, now()));
     }
   }
 
   /// Asks one manager after another until one answers, because the session may take longer than a
   /// lease to find a new leader. Only the leader answers.
-  private void askLeader(Lease lease, long sentAt, List<Channel> known) {
+  private void askLeader(Lease lease, OwnerLease.AskLeader asked, List<Channel> known) {
     var isAnswered = new AtomicBoolean();
     IoRunnable inTurn =
         () -> {
           for (var i = 0; i < known.size() && !isAnswered.get(); i++) {
             var manager = known.get(i);
-            beside(lease, () -> askManager(lease, sentAt, manager, isAnswered));
+            beside(lease, () -> askManager(lease, asked, manager, isAnswered));
             LockSupport.parkNanos(OwnerLease.PATIENCE.toNanos());
           }
         };
     beside(lease, inTurn);
   }
 
-  private void askManager(Lease lease, long sentAt, Channel manager, AtomicBoolean isAnswered) {
+  private void askManager(Lease lease, OwnerLease.AskLeader asked, Channel manager, AtomicBoolean isAnswered) {
     var stub = VolumeLeasesGrpc.newBlockingStub(manager).withDeadlineAfter(StandbySettings.LEASE);
-    var verdict = stub.renew(lease.record.getRequest()).getVerdict();
+    var verdict = ask(stub, lease.record.getRequest(), asked.wantsLong()).getVerdict();
     isAnswered.set(true);
-    feed(lease, machine -> machine.leaderAnswered(sentAt, verdict));
+    feed(lease, machine -> machine.leaderAnswered(asked.sentAt(), verdict));
+  }
+
+  /// An older leader knows no long leases, and the commit of one may conflict.
+  private static RenewalAnswer ask(
+      VolumeLeasesGrpc.VolumeLeasesBlockingStub stub, RenewalRequest request, boolean wantsLong) {
+    try {
+      return wantsLong ? stub.extend(request) : stub.renew(request);
+    } catch (StatusRuntimeException e) {
+      if (!wantsLong) {
+        throw e;
+      }
+      return stub.renew(request);
+    }
   }
 
   /// The record goes last, so that a crash leaves no task with a deadline that nobody moves.
@@ -317,11 +357,7 @@ final class LeaseHolder implements AutoCloseable {
   }
 
   private static long now() {
-    try {
-      return ProcFs.uptimeMillis();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    return NodeLeases.now();
   }
 
   /// The tasks run until their deadlines, unless the next daemon renews the leases.

@@ -1,5 +1,6 @@
 package dev.skein.worker.volume.lease;
 
+import dev.skein.host.process.ProcFs;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeReport;
@@ -9,9 +10,12 @@ import dev.skein.worker.vm.VmRuntime;
 import dev.skein.worker.volume.job.StandbyLeases;
 import io.grpc.Channel;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -24,6 +28,11 @@ public final class NodeLeases implements StandbyLeases, AutoCloseable {
   public static final String RECORDS = "leases";
 
   private static final Logger LOG = LoggerFactory.getLogger(NodeLeases.class);
+
+  /// An owner asks the standby's node at least once in this time.
+  public static final Duration EXTENSION_WAIT = OwnerLease.PERIOD.plusSeconds(1);
+
+  private static final Duration POLL = Duration.ofMillis(20);
 
   private final ContainerRuntime containers;
   private final LeaseHolder holder;
@@ -65,6 +74,34 @@ public final class NodeLeases implements StandbyLeases, AutoCloseable {
     new TaskFences(daemonId, supervisors(containers, machines), (_, _) -> {}).abandon();
   }
 
+  /// Begins to get and to grant long leases, because the daemon is about to stop. Doesn't block.
+  public void prepareStop() {
+    grantor.prepareStop();
+    holder.prepareStop();
+  }
+
+  /// Waits until the long leases of [#prepareStop] are in force, or can't be had.
+  public void awaitLongLeases() {
+    var end = now() + EXTENSION_WAIT.toMillis();
+    while (now() < end && !(grantor.mayStop() && holder.unextended().isEmpty())) {
+      LockSupport.parkNanos(POLL.toNanos());
+    }
+    var lacking = holder.unextended();
+    if (!lacking.isEmpty()) {
+      LOG.warn(
+          "nobody has granted a long lease for volume {}: its tasks are frozen unless a daemon is back in a few seconds",
+          String.join(", ", lacking));
+    }
+  }
+
+  static long now() {
+    try {
+      return ProcFs.uptimeMillis();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
   /// A record is named by its standby's id. Unfinished and damaged files have a suffix.
   static boolean isRecord(String name) {
     return !name.contains(".");
@@ -82,12 +119,12 @@ public final class NodeLeases implements StandbyLeases, AutoCloseable {
 
   @Override
   public void promise(VolumeOrder standby) throws IOException {
-    grantor.change(standby.getJob().getId(), promise -> promise.promised(standby));
+    grantor.change(standby.getJob().getId(), promise -> promise.promised(standby).told(standby, now()));
   }
 
   @Override
-  public void refuse(String standbyId) throws IOException {
-    grantor.change(standbyId, StandbyPromise::refused);
+  public Duration refuse(VolumeOrder failover) throws IOException {
+    return grantor.refuse(failover);
   }
 
   @Override

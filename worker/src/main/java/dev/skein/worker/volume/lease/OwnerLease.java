@@ -1,6 +1,7 @@
 package dev.skein.worker.volume.lease;
 
 import dev.skein.model.volume.StandbySettings;
+import dev.skein.proto.v1.LeaseTerm;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.VolumeJob;
 import java.time.Duration;
@@ -24,13 +25,17 @@ public final class OwnerLease {
   public sealed interface Effect {}
 
   /// The answer goes to [#standbyAnswered]. Without a link to that node, it is WAIT.
-  public record AskStandby(long sentAt) implements Effect {}
+  public record AskStandby(long sentAt, LeaseTerm term) implements Effect {}
 
   /// The answer, if there is one, goes to [#leaderAnswered].
-  public record AskLeader(long sentAt) implements Effect {}
+  public record AskLeader(long sentAt, boolean wantsLong) implements Effect {}
 
-  /// The tasks may run before this time, which may have passed. It only grows.
+  /// The tasks may run before this time, which may have passed.
   public record Extend(long deadline) implements Effect {}
+
+  /// The long lease ends: the tasks may run only before this time. Call [#shortened] once that is in
+  /// force.
+  public record Shorten(long deadline) implements Effect {}
 
   /// The tasks must end without running again.
   public record Kill() implements Effect {}
@@ -45,23 +50,49 @@ public final class OwnerLease {
   /// Whether the latest request is without a grant, and the leader has not been asked.
   private boolean open;
 
+  /// Whether the daemon is about to stop, and whether the tasks may have a long lease.
+  private boolean stopping;
+
+  private boolean mayBeLong;
+
+  /// When the latest request with the term SHORT was sent, and the latest that got a long lease.
+  private long shortAskedAt = Long.MIN_VALUE;
+
+  private long longAskedAt = Long.MIN_VALUE;
   private boolean deposed;
   private boolean released;
 
   /// @param deadline 0 for a lease that a new daemon finds on its disk; else see [#first]
   public OwnerLease(long deadline) {
     this.deadline = deadline;
+    mayBeLong = deadline == 0;
   }
 
   /// Returns the deadline of a lease that the node had no record of. A failover needs a round, and
-  /// the owner serves none before it has the record. So that lease needs no grant to begin.
+  /// the owner serves none before it has the record. So that lease needs no grant to begin, unless
+  /// the standby has begun with a complete copy.
   public static long first(VolumeJob standby, long now) {
-    return standby.hasRound() ? 0 : now + StandbySettings.LEASE.toMillis();
+    return standby.hasRound() || !standby.getBaseId().isEmpty() ? 0 : now + StandbySettings.LEASE.toMillis();
   }
 
   /// Tasks may start before this time. It is 0 for a deposed owner.
   public long deadline() {
     return deadline;
+  }
+
+  /// Whether a daemon that stops now leaves the tasks the time of a restart.
+  public boolean isLong(long now) {
+    return deadline - now > StandbySettings.LONG_LEASE.minus(StandbySettings.LEASE).toMillis();
+  }
+
+  /// Asks for long leases from now on, because the daemon is about to stop.
+  public List<Effect> prepareStop(long now) {
+    stopping = true;
+    return renew(now);
+  }
+
+  public void shortened() {
+    mayBeLong = false;
   }
 
   public List<Effect> tick(long now) {
@@ -85,12 +116,17 @@ public final class OwnerLease {
     }
     askedAt = now;
     open = true;
-    return List.of(new AskStandby(now));
+    if (stopping || mayBeLong) {
+      var term = stopping ? LeaseTerm.LEASE_TERM_WANTS_LONG : LeaseTerm.LEASE_TERM_HOLDS_LONG;
+      return List.of(new AskStandby(now, term));
+    }
+    shortAskedAt = now;
+    return List.of(new AskStandby(now, LeaseTerm.LEASE_TERM_SHORT));
   }
 
   private List<Effect> askLeader(long now) {
     open = false;
-    return List.of(new AskLeader(now));
+    return List.of(new AskLeader(now, stopping && !isLong(now)));
   }
 
   /// The standby's node can't depose the owner. An answer to a request that was never sent is
@@ -100,7 +136,11 @@ public final class OwnerLease {
       return List.of();
     }
     if (verdict == LeaseVerdict.LEASE_VERDICT_GRANTED) {
-      return granted(sentAt);
+      return mayBeLong && !stopping && !deposed && sentAt == askedAt && sentAt > longAskedAt
+          ? shorten(sentAt)
+          : granted(sentAt);
+    } else if (verdict == LeaseVerdict.LEASE_VERDICT_EXTENDED) {
+      return extended(sentAt);
     } else if (verdict == LeaseVerdict.LEASE_VERDICT_RELEASED && !deposed) {
       return release();
     }
@@ -111,10 +151,15 @@ public final class OwnerLease {
     if (released) {
       return List.of();
     }
+    // A takeover fails soon after its owner has returned, when little of the lease is left.
+    if (verdict == LeaseVerdict.LEASE_VERDICT_WAIT || (stopping && !isLong(sentAt))) {
+      nextRenewal = Math.min(nextRenewal, sentAt + PATIENCE.toMillis());
+    }
     return switch (verdict) {
       case LEASE_VERDICT_GRANTED -> granted(sentAt);
       case LEASE_VERDICT_DEPOSED -> depose();
       case LEASE_VERDICT_RELEASED -> release();
+      case LEASE_VERDICT_EXTENDED -> extended(sentAt);
       case LEASE_VERDICT_WAIT, LEASE_VERDICT_UNSPECIFIED, UNRECOGNIZED -> List.of();
     };
   }
@@ -131,9 +176,29 @@ public final class OwnerLease {
     return released ? List.of() : List.of(new Kill());
   }
 
+  private List<Effect> shorten(long sentAt) {
+    open = false;
+    deadline = sentAt + StandbySettings.LEASE.toMillis();
+    return List.of(new Shorten(deadline));
+  }
+
+  /// A later request may have told the standby's node that the owner takes no long lease.
+  private List<Effect> extended(long sentAt) {
+    if (sentAt < shortAskedAt) {
+      return granted(sentAt);
+    }
+    mayBeLong = true;
+    longAskedAt = Math.max(longAskedAt, sentAt);
+    return granted(sentAt, StandbySettings.LONG_LEASE);
+  }
+
   private List<Effect> granted(long sentAt) {
+    return granted(sentAt, StandbySettings.LEASE);
+  }
+
+  private List<Effect> granted(long sentAt, Duration length) {
     open &= sentAt < askedAt;
-    var end = sentAt + StandbySettings.LEASE.toMillis();
+    var end = sentAt + length.toMillis();
     if (deposed || end <= deadline) {
       return List.of();
     }

@@ -73,6 +73,15 @@ final class TaskFences implements AutoCloseable {
     }
   }
 
+  /// Moves a task's deadline back, unless it is earlier.
+  void limit(String taskId, long deadline) throws IOException {
+    var fence = fence(taskId);
+    if (fence.deadline > deadline) {
+      fence.write(deadline);
+      fence.extend(deadline);
+    }
+  }
+
   private static @Nullable IOException attempt(IoRunnable work, @Nullable IOException earlier) {
     try {
       work.run();
@@ -171,14 +180,18 @@ final class TaskFences implements AutoCloseable {
       deadline = line.isEmpty() ? -1 : Long.parseLong(line.substring(0, line.indexOf(' ')));
     }
 
+    /// The line keeps its length and its place, so it needs no more space.
+    void write(long next) throws IOException {
+      var line = String.format(Locale.ROOT, "%20d %s\n", next, cgroup);
+      Files.createDirectories(directory);
+      Files.writeString(file, line, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+      deadline = next;
+    }
+
     void extend(long next) throws IOException {
       var before = deadline;
       if (next > deadline) {
-        // The line keeps its length and its place, so it needs no more space.
-        var line = String.format(Locale.ROOT, "%20d %s\n", next, cgroup);
-        Files.createDirectories(directory);
-        Files.writeString(file, line, StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-        deadline = next;
+        write(next);
       }
       try {
         gate.passUntil(deadline);

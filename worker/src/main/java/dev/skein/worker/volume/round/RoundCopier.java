@@ -1,7 +1,10 @@
 package dev.skein.worker.volume.round;
 
+import dev.skein.common.time.Times;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Peer;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeRequest;
@@ -9,8 +12,11 @@ import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.AbandonedRoundException;
+import dev.skein.worker.volume.job.HandOverWait;
 import dev.skein.worker.volume.job.StandbyLeases;
 import dev.skein.worker.volume.job.VolumeCopier;
+import dev.skein.worker.volume.job.VolumeCopier.PermanentFailure;
+import dev.skein.worker.volume.standby.FetchPlan;
 import dev.skein.worker.volume.standby.RoundFailure;
 import dev.skein.worker.volume.standby.StandbyCopy;
 import dev.skein.worker.volume.store.StandbyDirectories;
@@ -25,15 +31,22 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 
 /// Serves and fetches the rounds of standbys. A pull fetches one round into a standby's directory.
 public final class RoundCopier implements VolumeCopier {
   /// Comparing terabytes that have not changed sends nothing for hours.
   private static final int STALL_HOURS = 12;
 
+  /// A scheduled check reads the copy for this share of the interval.
+  private static final int INTERVALS_PER_CHECK = 20;
+
   private final NodeTransfers transfers;
+  private final VolumeStaging staging;
   private final RoundServer server;
 
   /// Touches neither the disk nor the network.
@@ -43,6 +56,7 @@ public final class RoundCopier implements VolumeCopier {
       StandbyLeases leases,
       Function<VolumeJob, VolumeFreezer> freezers) {
     this.transfers = transfers;
+    this.staging = staging;
     server = new RoundServer(transfers, staging, leases, freezers);
   }
 
@@ -51,16 +65,56 @@ public final class RoundCopier implements VolumeCopier {
     return server.offer(order);
   }
 
-  /// A failover must not wait for a dead owner, and only a virtual thread's wait for a socket can
-  /// be interrupted. So other threads connect and read, while this thread waits for them.
+  /// Begins to note the rounds that start from now on, and returns them whenever it is asked.
+  public Supplier<HandOverWait.Rounds> watchRounds() {
+    return server.watch();
+  }
+
   @Override
   public long pull(VolumeOrder order, Path directory, Consumer<VolumeProgress> progress)
       throws IOException, InterruptedException {
+    return fetchRound(order, directory, "copying changes", progress);
+  }
+
+  /// A move checks the standby's copy while the tasks still run.
+  private FetchPlan plan(VolumeJob job, LongConsumer size) {
+    var isMove = !StandbySettings.isStandby(job);
+    var check = FetchPlan.Check.SCHEDULED;
+    if (isMove && isCopying(job)) {
+      check = job.getByRounds() ? FetchPlan.Check.NONE : FetchPlan.Check.WHOLE;
+    } else if (isMove) {
+      check = job.getVerifyAll() ? FetchPlan.Check.BOTH_SIDES : FetchPlan.Check.NONE;
+    }
+    var every = Times.duration(StandbySettings.withDefaults(job.getStandby()).getEvery());
+    return new FetchPlan(
+        isMove,
+        check,
+        every.dividedBy(INTERVALS_PER_CHECK),
+        staging.standbys().bases(),
+        transfers::wallTime,
+        size);
+  }
+
+  static boolean isCopying(VolumeJob job) {
+    return job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_COPYING;
+  }
+
+  /// Returns what the volumes occupy, or 0 if the round has not told.
+  ///
+  /// A failover must not wait for a dead owner, and only a virtual thread's wait for a socket can
+  /// be interrupted. So other threads connect and read, while this thread waits for them.
+  long fetchRound(
+      VolumeOrder order, Path directory, String activity, Consumer<VolumeProgress> progress)
+      throws IOException, InterruptedException {
     var request = VolumeRequest.newBuilder().setJobId(order.getJob().getId()).setRound(true);
     var copies = new StandbyCopy(directory).volumes();
-    for (var name : order.getJob().getVolumesList()) {
-      request.addCreatedMillis(StandbyDirectories.createdMillis(copies.resolve(name)));
+    // A restore may have created the volumes anew.
+    if (order.getJob().getPredates().isEmpty()) {
+      for (var name : order.getJob().getVolumesList()) {
+        request.addCreatedMillis(StandbyDirectories.createdMillis(copies.resolve(name)));
+      }
     }
+    request.setLive(order.getJob().getByRounds() && isCopying(order.getJob()));
     var link = new CompletableFuture<TransferStream>();
     Thread.startVirtualThread(() -> connect(order, request.build(), link));
     try (var reader = Executors.newSingleThreadExecutor()) {
@@ -69,7 +123,7 @@ public final class RoundCopier implements VolumeCopier {
         var arrived = new AtomicBoolean();
         var watched = progress.andThen(_ -> arrived.set(true));
         return await(
-            reader.submit(() -> fetch(order.getJob(), directory, opened, watched)), arrived);
+            reader.submit(() -> fetch(order.getJob(), directory, opened, activity, watched)), arrived);
       } finally {
         link.cancel(false);
         var _ = link.thenAccept(TransferStream::close);
@@ -111,22 +165,29 @@ public final class RoundCopier implements VolumeCopier {
     }
   }
 
-  private static long fetch(
-      VolumeJob job, Path directory, TransferStream link, Consumer<VolumeProgress> progress)
+  private long fetch(
+      VolumeJob job, Path directory, TransferStream link, String activity, Consumer<VolumeProgress> progress)
       throws IOException {
-    var shown = VolumeProgress.newBuilder().setActivity("copying changes");
+    var shown = VolumeProgress.newBuilder().setActivity(activity);
+    var size = new AtomicLong();
     var in = link.input();
     new StandbyCopy(directory)
         .fetch(
             job.getVolumesList(),
+            plan(job, size::set),
             in,
             link.output(0),
-            bytes -> progress.accept(shown.setBytesDone(bytes).build()));
+            bytes ->
+                progress.accept(
+                    shown
+                        .setBytesDone(bytes)
+                        .setBytesTotal(bytes > size.get() ? 0 : size.get())
+                        .build()));
     // The read throws unless the owner's verdict is good.
     if (in.read() >= 0) {
       throw new IOException("it sends more than a round");
     }
-    return shown.getBytesDone();
+    return size.get();
   }
 
   /// Returns the exception whose type tells the job when to try again.
@@ -135,7 +196,9 @@ public final class RoundCopier implements VolumeCopier {
     var text = "no round from node %s: %s".formatted(order.getSourceName(), why);
     return switch (RoundFailure.codeOf(cause)) {
       case ROUND_CODE_ABANDONED, ROUND_CODE_OWNER_FULL -> new AbandonedRoundException(text);
-      case ROUND_CODE_STANDBY_FULL -> new PermanentFailure(text);
+      case ROUND_CODE_STANDBY_FULL ->
+          new PermanentFailure(
+              order.getJob().getByRounds() ? "there is no room for the data" : text);
       case ROUND_CODE_UNSPECIFIED, UNRECOGNIZED -> new IOException(text, cause);
     };
   }

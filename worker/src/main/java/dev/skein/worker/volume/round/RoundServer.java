@@ -12,6 +12,7 @@ import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferStream;
 import dev.skein.worker.volume.Frozen;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
+import dev.skein.worker.volume.job.HandOverWait;
 import dev.skein.worker.volume.job.StandbyLeases;
 import dev.skein.worker.volume.job.VolumeCopier;
 import dev.skein.worker.volume.standby.RoundFailure;
@@ -23,9 +24,14 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /// The owner's end of rounds. It ends each round with a verdict, without which the target commits
 /// nothing. Thread-safe.
@@ -43,6 +49,11 @@ final class RoundServer {
 
   /// By the ids of their standbys.
   private final Map<String, Turn> turns = new HashMap<>();
+
+  /// The rounds that were under way at [#watch], and the standbys of the later ones that are over.
+  private @Nullable List<Turn> earlierTurns;
+
+  private final Set<String> sent = new HashSet<>();
 
   /// The round that is under way for a standby.
   private record Turn(VolumeOrder order, TransferStream link, Thread thread) {
@@ -83,7 +94,7 @@ final class RoundServer {
 
   private synchronized void withdraw(VolumeJob job) {
     orders.remove(job.getId());
-    var turn = turns.get(StandbySettings.standbyId(job));
+    var turn = turns.get(StandbySettings.roundsId(job));
     if (turn != null && turn.order.getJob().getId().equals(job.getId())) {
       turn.end();
     }
@@ -118,7 +129,7 @@ final class RoundServer {
         throw new IOException("it has no order to send these volumes to this node");
       }
       var turn = new Turn(order, link, Thread.currentThread());
-      var earlier = turns.putIfAbsent(StandbySettings.standbyId(order.getJob()), turn);
+      var earlier = turns.putIfAbsent(StandbySettings.roundsId(order.getJob()), turn);
       if (earlier == null) {
         return turn;
       }
@@ -129,8 +140,21 @@ final class RoundServer {
   }
 
   private synchronized void end(Turn turn) {
-    turns.remove(StandbySettings.standbyId(turn.order.getJob()));
+    var id = StandbySettings.roundsId(turn.order.getJob());
+    turns.remove(id);
+    if (earlierTurns != null && !earlierTurns.contains(turn)) {
+      sent.add(id);
+    }
     notifyAll();
+  }
+
+  synchronized Supplier<HandOverWait.Rounds> watch() {
+    earlierTurns = List.copyOf(turns.values());
+    return this::rounds;
+  }
+
+  private synchronized HandOverWait.Rounds rounds() {
+    return new HandOverWait.Rounds(Set.copyOf(turns.keySet()), Set.copyOf(sent));
   }
 
   private void send(Turn turn, VolumeRequest request, InputStream in, OutputStream out)
@@ -142,12 +166,16 @@ final class RoundServer {
       // only a standby that has had a round.
       leases.hold(turn.order);
     }
-    var spool = staging.standbys().spool(StandbySettings.standbyId(job));
+    var spool = staging.standbys().spool(StandbySettings.roundsId(job));
     var sender =
         new RoundSender(
             staging.store().directory(), job.getVolumesList(), spool, transfers::wallTime);
     if (isAtRest(job)) {
       sender.serveSealed(in, out);
+    } else if (job.getByRounds() && request.getLive()) {
+      sender.serveLive(in, out);
+    } else if (job.getByRounds()) {
+      throw new IOException("the volumes are not sealed yet");
     } else {
       sender.serve(in, out, work -> freeze(job, work));
     }
@@ -198,7 +226,7 @@ final class RoundServer {
 
   /// A move keeps to the limit of its standby.
   private synchronized Duration freezeLimit(VolumeJob job) {
-    var order = orders.get(StandbySettings.standbyId(job));
+    var order = orders.get(StandbySettings.roundsId(job));
     var standby = order == null ? job : order.getJob();
     return Times.duration(StandbySettings.withDefaults(standby.getStandby()).getFreezeLimit());
   }

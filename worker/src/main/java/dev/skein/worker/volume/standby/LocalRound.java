@@ -1,6 +1,5 @@
 package dev.skein.worker.volume.standby;
 
-import dev.skein.common.file.AtomicFile;
 import dev.skein.common.time.Times;
 import dev.skein.host.file.FileStatus;
 import dev.skein.proto.v1.VolumeProgress;
@@ -50,9 +49,7 @@ public record LocalRound(Path volumes, List<String> names, Path into, InstantSou
     copy.commit();
     copy.apply();
     var instant = Times.instant(Objects.requireNonNull(copy.round()).getInstant());
-    for (var name : names) {
-      AtomicFile.rename(copy.volumes().resolve(name), into.resolve(name));
-    }
+    copy.moveInto(into, names);
     new StandbyFiles(into).erase(into.resolve(WORK));
     return instant;
   }
@@ -63,7 +60,7 @@ public record LocalRound(Path volumes, List<String> names, Path into, InstantSou
       throws IOException, InterruptedException {
     var spool = into.resolve(WORK).resolve("spool");
     // Each large file that is busy gets ready for its clone before the freeze.
-    var limits = new RoundSender.Limits(FileStatus.SETTLED, 0, copy.incoming());
+    var limits = new RoundSender.Limits(FileStatus.SETTLED, 0, copy.incoming(), BusyEntries.ENTRIES_MIN);
     var sender = new RoundSender(volumes, names, spool, clock, limits);
     var shown = VolumeProgress.newBuilder().setActivity("copying files");
     var down = Pipe.open();
@@ -76,6 +73,7 @@ public record LocalRound(Path volumes, List<String> names, Path into, InstantSou
                     var out = Channels.newOutputStream(up.sink())) {
                   copy.fetch(
                       names,
+                      FetchPlan.plain(clock),
                       in,
                       out,
                       bytes ->

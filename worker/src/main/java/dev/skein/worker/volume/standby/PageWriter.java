@@ -1,6 +1,7 @@
 package dev.skein.worker.volume.standby;
 
 import dev.skein.host.file.HolePuncher;
+import dev.skein.host.file.OpenFile;
 import dev.skein.proto.v1.RoundRecord;
 import java.io.Closeable;
 import java.io.IOException;
@@ -13,8 +14,13 @@ import org.jspecify.annotations.Nullable;
 /// Carries out the records `file`, `pages` and `zeros` on a directory of files that are named after
 /// their ids. No record depends on what a file holds, so a series of records can be repeated.
 final class PageWriter implements Closeable {
+  /// The disk works while the network does, and no other writer, such as Raft, has to wait for
+  /// gigabytes of unwritten data.
+  private static final long UNWRITTEN_BYTES_MAX = 16 << 20;
+
   private final Path directory;
   private Path path;
+  private long unwritten;
   private @Nullable RandomAccessFile file;
 
   PageWriter(Path directory) {
@@ -35,6 +41,13 @@ final class PageWriter implements Closeable {
       HolePuncher.punch(path, record.getZeros().getOffset(), record.getZeros().getLength());
     } else {
       RoundIndex.write(file.getChannel(), payload.asByteBuffer(), record.getPages());
+      unwritten += payload.byteSize();
+      if (unwritten >= UNWRITTEN_BYTES_MAX) {
+        unwritten = 0;
+        try (var open = new OpenFile(path)) {
+          open.beginWriteOut();
+        }
+      }
     }
   }
 
@@ -47,6 +60,7 @@ final class PageWriter implements Closeable {
     }
     file = new RandomAccessFile(path.toFile(), "rw");
     file.setLength(size);
+    unwritten = 0;
   }
 
   @Override

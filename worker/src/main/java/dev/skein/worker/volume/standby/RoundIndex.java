@@ -55,6 +55,7 @@ final class RoundIndex implements Closeable {
   private final OpenFile holes;
   private final InodeTable latest;
   private long end;
+  private boolean isLoaded;
 
   /// Opens the index with the name, or an empty one. Deletes all else in the directory.
   RoundIndex(Path directory, long name) throws IOException {
@@ -128,6 +129,10 @@ final class RoundIndex implements Closeable {
 
   /// Lets [#find] know the listing's files. A round in which nothing has changed spares this.
   void load(Watch watch) throws IOException {
+    if (isLoaded) {
+      return;
+    }
+    isLoaded = true;
     try (var entries = new Listing(listing())) {
       for (RoundEntry entry; (entry = entries.next()) != null; watch.tick()) {
         if (Listing.isRegular(entry)) {

@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /// The passes with which one round sends the contents of files. Each pass leaves a [#listing]. For
 /// one thread.
@@ -28,6 +29,7 @@ final class RoundPasses {
   private final Path work;
   private final RecordWriter out;
   private final FileStore disk;
+  private final long floor;
   private final FileClones clones;
   private Path listing;
 
@@ -48,6 +50,9 @@ final class RoundPasses {
     this.work = work;
     this.out = out;
     disk = Files.getFileStore(work);
+    // The spool lasts only for the round, and a disk that is filling needs its standby most.
+    var reserve = DiskSpace.reserve(disk);
+    floor = comparer.sendsClones() ? reserve : Math.min(reserve, disk.getUsableSpace() / 2 + 1);
   }
 
   Path listing() {
@@ -89,12 +94,13 @@ final class RoundPasses {
   }
 
   /// Puts what has changed into the spool, while the tasks are frozen.
-  void frozen(Watch freeze) throws IOException {
+  ///
+  /// @param busy the only entries to visit; null for all. With some, [#prove] must follow
+  void frozen(@Nullable BusyEntries busy, Watch freeze) throws IOException {
     var watch = withRoom(freeze);
+    Files.deleteIfExists(work.resolve("spool"));
     try (var spool = new RecordWriter(work.resolve("spool"))) {
-      scan(
-          () -> NOTHING_SETTLES,
-          watch,
+      VolumeScanner.Contents spooling =
           (entry, handle, _) -> {
             if (comparer.isSent(entry) || clones.has(entry)) {
               return;
@@ -107,10 +113,30 @@ final class RoundPasses {
                 comparer.compare(entry, file, spool, true, watch);
               }
             }
-          });
+          };
+      if (busy == null) {
+        scan(() -> NOTHING_SETTLES, watch, spooling);
+      } else {
+        busy.visit(spooling, watch);
+      }
       spool.end();
     }
-    requireUnchanged(watch);
+    if (busy == null) {
+      requireUnchanged(watch);
+    } else if (!busy.areUnchanged(watch)) {
+      throw changedMeanwhile();
+    }
+  }
+
+  /// Returns whether a freeze of the busy entries alone has found all changes. If so, the listing is
+  /// that of its instant.
+  boolean prove(BusyEntries busy, Watch watch) throws IOException {
+    if (!busy.prove(work.resolve("next"), watch)) {
+      Files.deleteIfExists(work.resolve("next"));
+      return false;
+    }
+    AtomicFile.rename(work.resolve("next"), listing);
+    return true;
   }
 
   /// Sends the spool, after the thaw.
@@ -154,8 +180,13 @@ final class RoundPasses {
   /// Asynchronous writes may land after a freeze, and the host's own processes are not frozen.
   private void requireUnchanged(Watch watch) throws IOException {
     if (!scanner.matches(listing, false, watch)) {
-      throw new IOException("files of the volume changed while its tasks were frozen or stopped");
+      throw changedMeanwhile();
     }
+  }
+
+  private static IOException changedMeanwhile() {
+    return new IOException(
+        "files of the volume changed while its tasks were frozen or stopped: stop what else writes to its directory, such as a program of the machine or a bind mount");
   }
 
   /// The spool grows, and the tasks' writes need new blocks while clones keep the old ones.
@@ -167,7 +198,7 @@ final class RoundPasses {
   }
 
   void requireRoom() throws IOException {
-    if (!DiskSpace.keepsReserve(disk, 0)) {
+    if (disk.getUsableSpace() < floor) {
       throw new RoundFailure(RoundCode.ROUND_CODE_OWNER_FULL, ReleasedSentences.OWNER_FULL);
     }
   }

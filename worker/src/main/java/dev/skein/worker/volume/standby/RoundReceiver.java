@@ -28,6 +28,7 @@ import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.DateTimeException;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
@@ -49,11 +50,22 @@ final class RoundReceiver {
   private final RecordWriter out;
   private final FileStore disk;
   private final EntryAttributes attributes;
+  private final FetchPlan plan;
+  private final RoundResult latest;
   private long loggedBytes;
   private long newDirectories;
 
-  RoundReceiver(StandbyFiles files, List<String> volumes, RecordReader in, RecordWriter out)
+  /// @param latest the result of the round that the copy has; empty before the first
+  RoundReceiver(
+      StandbyFiles files,
+      List<String> volumes,
+      FetchPlan plan,
+      RoundResult latest,
+      RecordReader in,
+      RecordWriter out)
       throws IOException {
+    this.plan = plan;
+    this.latest = latest;
     this.files = files;
     this.volumes = volumes;
     this.in = in;
@@ -62,8 +74,7 @@ final class RoundReceiver {
     attributes = new EntryAttributes(files.directory());
   }
 
-  /// @param index names the source's index of the latest round
-  RoundResult receive(long index, LongConsumer progress) throws IOException {
+  RoundResult receive(LongConsumer progress) throws IOException {
     for (var part : List.of(files.volumes(), files.stored(), files.incoming(), files.kept())) {
       Files.createDirectories(part);
     }
@@ -71,14 +82,56 @@ final class RoundReceiver {
         var kept = PathHandle.openRaw(files.kept())) {
       incoming.list(name -> incoming.move(name, kept, name));
     }
-    var request = RoundRequest.newBuilder().setVersion(RecordReader.VERSION).setIndex(index);
+    var check = new CopyCheck(files, plan, latest.getCheck());
+    var bases = plan.bases();
+    var request =
+        RoundRequest.newBuilder()
+            .setVersion(RecordReader.VERSION)
+            .setIndex(plan.check() == FetchPlan.Check.BOTH_SIDES ? 0 : latest.getIndex())
+            .setWantsCheck(check.isDue())
+            .setWantsPaths(
+                latest.hasRound()
+                    ? latest.getIndex() == 0
+                    : bases != null && (Files.exists(files.base()) || bases.exist(volumes)));
     out.send(RoundRecord.newBuilder().setRequest(request.addAllVolumes(volumes)));
-    var offer = next();
-    require(offer.hasOffer(), "the offer is missing");
-    sendSums(offer.getOffer());
-    var result = receiveChanges(progress);
+    var first = next();
+    require(first.hasOffer(), "the offer is missing");
+    var offer = first.getOffer();
+    if (offer.getHasPaths()) {
+      require(request.getWantsPaths() && offer.getAnew(), "nobody has asked for paths");
+      useBases(offer);
+    } else if (offer.getTakesCheck()) {
+      check.send(out, offer.getSeed());
+    }
+    var began = plan.clock().instant();
+    sendSums(offer);
+    var result = receiveChanges(progress).toBuilder();
     out.end();
-    return result;
+    if (offer.getAnew()) {
+      check.endPass(Duration.between(began, plan.clock().instant()));
+    }
+    return result.setCheck(check.state()).build();
+  }
+
+  private void useBases(RoundOffer offer) throws IOException {
+    var baseFiles = new BaseFiles(files, volumes);
+    baseFiles.receivePaths(this::next);
+    var bases = plan.bases();
+    if (latest.hasRound()) {
+      baseFiles.linkTree();
+    } else if (bases != null) {
+      var others = baseFiles.takeSpares(bases, offer);
+      requireRoomFor(offer);
+      baseFiles.copyOthers(bases, offer, others);
+    }
+    files.erase(files.treeLog());
+  }
+
+  private void requireRoomFor(RoundOffer offer) throws IOException {
+    var held = new AtomicLong();
+    eachRegular(
+        List.of(files.kept(), files.stored()), (_, _, status) -> held.addAndGet(status.allocated()));
+    requireRoom(Math.max(0, offer.getAllocatedBytes() - held.get()));
   }
 
   private RoundRecord next() throws IOException {
@@ -103,9 +156,8 @@ final class RoundReceiver {
   private void sendSums(RoundOffer offer) throws IOException {
     var parts = offer.getAnew() ? List.of(files.kept(), files.stored()) : List.of(files.kept());
     if (offer.getAnew()) {
-      var held = new AtomicLong();
-      eachRegular(parts, (_, _, status) -> held.addAndGet(status.allocated()));
-      requireRoom(Math.max(0, offer.getAllocatedBytes() - held.get()));
+      plan.size().accept(offer.getAllocatedBytes());
+      requireRoomFor(offer);
     }
     try (var arena = Arena.ofConfined()) {
       var reader = new PageReader(arena, offer.getSeed());
@@ -232,7 +284,7 @@ final class RoundReceiver {
     var entry = record.getEntry();
     var path = record.hasEntry() ? entry.getPath() : record.getRemoved();
     var names = Listing.names(path);
-    require(isInVolume(names), "a path leads out of the volumes");
+    require(isInVolume(names, volumes), "a path leads out of the volumes");
     // The daemon opens a volume's own parts, so they must not be links or devices.
     if (names.size() == 1 || (names.size() == 2 && names.getLast().equals("_data"))) {
       require(Listing.type(entry) == PathHandle.Type.DIRECTORY, "a volume lacks its directory");
@@ -250,7 +302,7 @@ final class RoundReceiver {
     }
   }
 
-  private boolean isInVolume(List<String> names) {
+  static boolean isInVolume(List<String> names, List<String> volumes) {
     return names.size() <= VolumeScanner.DEPTH_MAX
         && volumes.contains(names.getFirst())
         && (names.size() == 1 || VolumeStaging.PARTS.contains(names.get(1)))
@@ -299,11 +351,12 @@ final class RoundReceiver {
   }
 
   private void requireRoom(long bytes) throws IOException {
-    if (!DiskSpace.keepsReserve(disk, bytes)) {
+    if (disk.getUsableSpace() - bytes < plan.floor(disk, !latest.hasRound())) {
       throw giveUp(
           RoundCode.ROUND_CODE_STANDBY_FULL, "the standby's disk has no room for the round");
     }
-    if (!DiskSpace.of(files.directory()).keepsInodes(newDirectories)) {
+    var space = DiskSpace.of(files.directory());
+    if (plan.isForMove() ? space.inodes().full() : !space.keepsInodes(newDirectories)) {
       throw giveUp(
           RoundCode.ROUND_CODE_STANDBY_FULL, "the standby's disk has too few inodes for the round");
     }

@@ -12,6 +12,7 @@ import dev.skein.proto.v1.RoundResult;
 import dev.skein.proto.v1.StandbyRound;
 import dev.skein.worker.volume.Frozen;
 import dev.skein.worker.volume.Watch;
+import dev.skein.worker.volume.store.StandbyDirectories;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
@@ -30,6 +31,7 @@ import org.jspecify.annotations.Nullable;
 /// time. Calls block, and belong on a platform thread.
 public final class RoundSender {
   private static final int REPEATS_MAX = 5;
+  private static final int SHORT_FREEZES_MAX = 2;
 
   /// A longer live pass is repeated, because much may have changed meanwhile.
   private static final Duration LIVE_PASS_GOAL = Duration.ofSeconds(2);
@@ -50,11 +52,23 @@ public final class RoundSender {
   /// @param settling the age at which a ctime is settled
   /// @param readBudget how many bytes of large files a freeze reads although it could clone them
   /// @param incoming the receiver's directory for new files, if it is on the same file system
-  record Limits(Duration settling, long readBudget, @Nullable Path incoming) {
+  /// @param manyEntries from how many entries on a freeze visits only the busy ones
+  record Limits(Duration settling, long readBudget, @Nullable Path incoming, int manyEntries) {
     static Limits standard() {
       var cores = Math.min(Runtime.getRuntime().availableProcessors(), READING_CORES_MAX);
-      return new Limits(FileStatus.SETTLED, cores * READ_BYTES_PER_CORE, null);
+      return new Limits(FileStatus.SETTLED, cores * READ_BYTES_PER_CORE, null, BusyEntries.ENTRIES_MIN);
     }
+  }
+
+  /// How a round treats the tasks.
+  private sealed interface Mode {
+    /// Nothing writes to the volumes.
+    record Sealed() implements Mode {}
+
+    /// The tasks run throughout, so the round is no instant.
+    record Live() implements Mode {}
+
+    record Pausing(Pause pause) implements Mode {}
   }
 
   /// Keeps the tasks from writing.
@@ -96,17 +110,27 @@ public final class RoundSender {
   /// Works like [#serve] for volumes that nothing writes to, in one pass and without a spool.
   public void serveSealed(InputStream in, OutputStream out)
       throws IOException, InterruptedException {
-    answer(in, out, null);
+    answer(in, out, new Mode.Sealed());
   }
 
-  void answer(InputStream input, OutputStream output, @Nullable Pause pause)
+  /// Works like [#serve] without a freeze. The target gets most of the data, but no instant.
+  public void serveLive(InputStream in, OutputStream out) throws IOException, InterruptedException {
+    answer(in, out, new Mode.Live());
+  }
+
+  void answer(InputStream in, OutputStream out, @Nullable Pause pause)
+      throws IOException, InterruptedException {
+    answer(in, out, pause == null ? new Mode.Sealed() : new Mode.Pausing(pause));
+  }
+
+  private void answer(InputStream input, OutputStream output, Mode mode)
       throws IOException, InterruptedException {
     var in = new RecordReader(input);
     var out = new RecordWriter(output);
     try {
       var request = in.next().getRequest();
       check(request);
-      out.send(RoundRecord.newBuilder().setEnd(round(request.getIndex(), in, out, pause)));
+      out.send(RoundRecord.newBuilder().setEnd(round(request, in, out, mode)));
       var _ = in.next();
     } catch (IOException e) {
       if (Thread.interrupted()) {
@@ -140,8 +164,9 @@ public final class RoundSender {
     }
   }
 
-  private RoundResult round(long known, RecordReader in, RecordWriter out, @Nullable Pause pause)
+  private RoundResult round(RoundRequest request, RecordReader in, RecordWriter out, Mode mode)
       throws IOException, InterruptedException {
+    var known = request.getIndex();
     var began = clock.instant();
     var result = RoundResult.newBuilder().setVersion(RecordReader.VERSION).setIndex(known);
     var round = StandbyRound.newBuilder().setFreeze(Times.proto(Duration.ZERO));
@@ -155,23 +180,35 @@ public final class RoundSender {
       if (index.isAnew() && clonesInto == null) {
         offer.setAllocatedBytes(scanner.allocatedBytes(RoundSender::checkInterrupt));
       }
+      offer.setHasPaths(index.isAnew() && request.getWantsPaths());
+      offer.setTakesCheck(!index.isAnew() && request.getWantsCheck());
+      for (var name : offer.getHasPaths() ? names : List.<String>of()) {
+        offer.putCreatedMillis(name, StandbyDirectories.createdMillis(volumes.resolve(name)));
+      }
       out.send(RoundRecord.newBuilder().setOffer(offer));
+      if (offer.getHasPaths()) {
+        scanner.sendPaths(out, RoundSender::checkInterrupt);
+      }
+      var damaged = offer.getTakesCheck() ? CopyCheck.firstDamaged(in, index) : null;
       receiveSums(in, index);
+      if (damaged != null) {
+        FileTree.deleteOwn(spool);
+        throw new IOException(
+            "the copy of %s is damaged, so the next round compares all files and repairs it: check the disk of the copy's node"
+                .formatted(damaged));
+      }
       if (!isInstant(scanner, index.listing(), round)) {
         Files.createDirectory(work);
-        var clones = new FileClones(volumes, work, limits.readBudget);
+        var clones = new FileClones(volumes, work, mode instanceof Mode.Live ? Long.MAX_VALUE : limits.readBudget);
         var passes = new RoundPasses(clones, scanner, comparer, index.listing(), work, out);
         index.load(RoundSender::checkInterrupt);
-        if (pause == null) {
-          round.setInstant(Times.timestamp(clock.instant()));
-          passes.sealed(RoundSender::checkInterrupt);
-        } else {
-          repeat(
-              LIVE_PASS_GOAL,
-              () -> passes.live(limits.settling, clock, RoundSender::checkInterrupt));
-          if (!isInstant(scanner, passes.listing(), round)) {
-            freeze(passes, clones, pause, round);
+        switch (mode) {
+          case Mode.Sealed() -> {
+            round.setInstant(Times.timestamp(clock.instant()));
+            passes.sealed(RoundSender::checkInterrupt);
           }
+          case Mode.Live() -> livePass(passes);
+          case Mode.Pausing(var pause) -> reachInstant(scanner, passes, clones, pause, round);
         }
         result.setIndex(index.finish(passes.listing(), out)).setAnew(index.isAnew());
       }
@@ -202,18 +239,52 @@ public final class RoundSender {
     return scanner.matches(listing, true, RoundSender::checkInterrupt);
   }
 
+  private void livePass(RoundPasses passes) throws IOException {
+    passes.live(limits.settling, clock, RoundSender::checkInterrupt);
+  }
+
+  /// If other entries than the busy ones keep changing, the last freeze walks all of them.
+  private void reachInstant(
+      VolumeScanner scanner,
+      RoundPasses passes,
+      FileClones clones,
+      Pause pause,
+      StandbyRound.Builder round)
+      throws IOException, InterruptedException {
+    repeat(LIVE_PASS_GOAL, () -> livePass(passes));
+    if (isInstant(scanner, passes.listing(), round)) {
+      return;
+    }
+    for (var tries = 0; ; tries++) {
+      var busy =
+          tries < SHORT_FREEZES_MAX
+              ? BusyEntries.of(scanner, passes.listing(), limits.manyEntries)
+              : null;
+      freeze(passes, busy, clones, pause, round);
+      var isInstant = busy == null || passes.prove(busy, RoundSender::checkInterrupt);
+      passes.sendSpool(RoundSender::checkInterrupt);
+      if (isInstant) {
+        return;
+      }
+      livePass(passes);
+    }
+  }
+
   private void freeze(
-      RoundPasses passes, FileClones clones, Pause pause, StandbyRound.Builder round)
+      RoundPasses passes,
+      @Nullable BusyEntries busy,
+      FileClones clones,
+      Pause pause,
+      StandbyRound.Builder round)
       throws IOException, InterruptedException {
     passes.requireRoom();
     repeat(CLONING_GOAL, () -> clones.prepare(passes.withRoom(RoundSender::checkInterrupt)));
     Frozen work =
         watch -> {
           round.setInstant(Times.timestamp(clock.instant()));
-          passes.frozen(throttled(watch));
+          passes.frozen(busy, throttled(watch));
         };
-    round.setFreeze(Times.proto(pause.during(work)));
-    passes.sendSpool(RoundSender::checkInterrupt);
+    round.setFreeze(Times.proto(pause.during(work).plus(Times.duration(round.getFreeze()))));
   }
 
   /// Repeats work that catches up with the tasks, until it is short or no longer gets shorter.

@@ -1,5 +1,6 @@
 package dev.skein.worker.volume.standby;
 
+import dev.skein.common.file.AtomicFile;
 import dev.skein.common.file.DurableFile;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
@@ -12,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -38,7 +40,8 @@ public final class StandbyCopy {
   /// after [#commit]. The caller ends its stream afterwards, also after a failure.
   ///
   /// @param progress gets the number of bytes that have arrived so far
-  public void fetch(List<String> names, InputStream in, OutputStream out, LongConsumer progress)
+  public void fetch(
+      List<String> names, FetchPlan plan, InputStream in, OutputStream out, LongConsumer progress)
       throws IOException {
     DurableFile.createDirectories(files.directory());
     // The copy has set-id programs and devices of tasks.
@@ -54,10 +57,10 @@ public final class StandbyCopy {
       }
     }
     var records = new RecordReader(in);
-    var receiver = new RoundReceiver(files, names, records, new RecordWriter(out));
+    var receiver = new RoundReceiver(files, names, plan, latest, records, new RecordWriter(out));
     RoundResult.Builder result;
     try {
-      result = receiver.receive(latest.getIndex(), progress).toBuilder();
+      result = receiver.receive(progress).toBuilder();
     } catch (IOException e) {
       deleteLogs();
       throw e;
@@ -83,6 +86,15 @@ public final class StandbyCopy {
       files.erase(files.kept());
       throw e;
     }
+  }
+
+  /// Makes the tree in [#volumes], which is on the disk, the first round. No source has an index of
+  /// it.
+  public void adopt() throws IOException {
+    Files.setAttribute(files.directory(), "unix:mode", EntryAttributes.OWNER_ONLY);
+    var result = RoundResult.newBuilder().setVersion(RecordReader.VERSION);
+    result.getRoundBuilder().setNumber(1);
+    ChecksummedFile.write(applied, result.build().toByteArray(), true);
   }
 
   /// Makes the fetched round the standby's instant. Can be repeated.
@@ -131,6 +143,18 @@ public final class StandbyCopy {
   /// has one more hard link until the rest of the standby's directory is deleted.
   public Path volumes() {
     return files.volumes();
+  }
+
+  /// Moves the applied copies into a directory, each in place of an empty one if there is one.
+  public void moveInto(Path directory, List<String> names) throws IOException {
+    for (var name : names) {
+      AtomicFile.rename(volumes().resolve(name), directory.resolve(name));
+    }
+  }
+
+  /// Deletes a tree of any depth, whatever the modes of its directories are.
+  public static void delete(Path tree) throws IOException {
+    new StandbyFiles(Objects.requireNonNull(tree.getParent())).erase(tree);
   }
 
   Path incoming() {

@@ -31,6 +31,11 @@ record StandbyFiles(Path directory) {
     return directory.resolve("kept");
   }
 
+  /// The spare copies that a first round is using up.
+  Path base() {
+    return directory.resolve("base");
+  }
+
   /// The log of changes to the contents of stored files.
   Path pageLog() {
     return directory.resolve("pages");

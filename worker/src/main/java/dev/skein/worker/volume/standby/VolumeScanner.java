@@ -20,6 +20,7 @@ import java.util.NavigableSet;
 import java.util.TreeSet;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 
 /// Walks the owner's volumes in the order of a [Listing]. It follows no link, whatever the tasks do
 /// meanwhile. For one thread.
@@ -101,6 +102,43 @@ final class VolumeScanner {
     }
   }
 
+  /// Counts the listing's settled entries with such paths that the volumes still have unchanged.
+  long countUnchanged(Path listing, Predicate<String> paths, Watch watch) throws IOException {
+    var count = new AtomicLong();
+    try (var entries = new Listing(listing)) {
+      walk(
+          watch,
+          (path, status, _, _) -> {
+            var entry = entries.find(path);
+            if (entry != null
+                && entry.getUnsettled() == 0
+                && isSame(entry, status)
+                && paths.test(path)) {
+              count.incrementAndGet();
+            }
+            return true;
+          });
+    }
+    return count.get();
+  }
+
+  /// Sends the path and the id of each regular file.
+  void sendPaths(RecordWriter out, Watch watch) throws IOException {
+    walk(
+        watch,
+        (path, status, _, _) -> {
+          if (status.type() == PathHandle.Type.REGULAR) {
+            out.write(RoundEntry.newBuilder().setPath(path).setId(id(status)).build());
+          }
+          return true;
+        });
+    out.end();
+  }
+
+  PathHandle openRoot() throws IOException {
+    return PathHandle.openRaw(root);
+  }
+
   /// Writes the next listing.
   ///
   /// @param settledBefore entries with an older ctime are settled; asked anew for each entry
@@ -136,7 +174,7 @@ final class VolumeScanner {
     }
   }
 
-  private boolean isSame(RoundEntry entry, FileStatus status) {
+  boolean isSame(RoundEntry entry, FileStatus status) {
     return entry.getId() == id(status)
         && entry.getCtimeNanos() == status.ctimeNanos()
         && entry.getSize() == status.size();
@@ -149,7 +187,7 @@ final class VolumeScanner {
     return status.inode() ^ InodeTable.scramble(other);
   }
 
-  private RoundEntry.Builder describe(String path, PathHandle file) throws IOException {
+  RoundEntry.Builder describe(String path, PathHandle file) throws IOException {
     var status = FileStatus.of(file);
     var entry =
         RoundEntry.newBuilder()

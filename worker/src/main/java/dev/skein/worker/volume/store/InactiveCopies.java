@@ -12,7 +12,10 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -112,7 +115,28 @@ public final class InactiveCopies {
         .anyMatch(area -> Files.exists(root.resolve(area)));
   }
 
-  /// Deletes the expired copies and the incomplete ones.
+  /// Returns the retired copies, the newest first.
+  List<RetiredVolume> retired() throws IOException {
+    return list(_ -> true).stream()
+        .sorted(Comparator.comparing(RetiredVolume::getRetiredAt, Times::compare).reversed())
+        .toList();
+  }
+
+  /// Keeps only the newest spare copy of each volume. A volume that was created anew is another.
+  private void deleteOlderSpares(Predicate<String> gone) throws IOException {
+    var seen = new HashSet<String>();
+    for (var copy : retired()) {
+      var path = Path.of(copy.getPath());
+      var job = String.valueOf(Objects.requireNonNull(path.getParent()).getFileName());
+      if (copy.getSpare()
+          && !seen.add(copy.getName() + " " + StandbyDirectories.createdMillis(path))
+          && gone.test(job)) {
+        delete(path);
+      }
+    }
+  }
+
+  /// Deletes the expired copies, the incomplete ones, and the spare ones that a newer one replaces.
   ///
   /// @param gone whether it is certain that no order names the job. The copies of others stay
   /// @return when to call this again; null if no copy will expire
@@ -122,6 +146,7 @@ public final class InactiveCopies {
         disk.erase(root.resolve(entry));
       }
     }
+    deleteOlderSpares(gone);
     Instant next = null;
     for (var area : List.of(RETIRED, VolumeGuard.STAGING)) {
       for (var job : VolumeStore.entries(root.resolve(area)).stream().filter(gone).toList()) {

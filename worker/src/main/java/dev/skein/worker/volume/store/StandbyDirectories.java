@@ -2,14 +2,18 @@ package dev.skein.worker.volume.store;
 
 import dev.skein.common.time.Times;
 import dev.skein.host.file.ChecksummedFile;
+import dev.skein.host.file.DiskSpace;
 import dev.skein.model.volume.Mounts;
+import dev.skein.model.volume.OldCopies;
 import dev.skein.proto.v1.Volume;
 import dev.skein.proto.v1.VolumeJob;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Predicate;
 
 /// The directories of standbys: `.standby/JOB` on a standby's node, and `.spool/JOB` on the owner.
@@ -17,6 +21,7 @@ import java.util.function.Predicate;
 public final class StandbyDirectories {
   static final String COPIES = ".standby";
   static final String SPOOLS = ".spool";
+  private static final Path MEMORY = Path.of("/run");
 
   private final VolumeStaging staging;
   private final VolumeStore store;
@@ -37,8 +42,61 @@ public final class StandbyDirectories {
     return below(COPIES, standbyId);
   }
 
-  public Path spool(String standbyId) throws IOException {
-    return below(SPOOLS, standbyId);
+  /// Returns the owner's directory for a job's rounds. From when the disk is full until it has its
+  /// reserve again, that is in memory, so that the volumes can still leave.
+  public Path spool(String roundsId) throws IOException {
+    var onDisk = below(SPOOLS, roundsId);
+    var inMemory = memorySpools().resolve(roundsId);
+    var space = DiskSpace.of(store.root());
+    var isFull = space.bytes().full() || space.inodes().full();
+    if (!isFull && !Files.exists(inMemory)) {
+      return onDisk;
+    } else if (!isFull && DiskSpace.keepsReserve(Files.getFileStore(store.root()), 0)) {
+      disk.erase(inMemory);
+      return onDisk;
+    } else if (!Files.isWritable(MEMORY)) {
+      return onDisk;
+    }
+    var ownerOnly = PosixFilePermissions.fromString("rwx------");
+    return Files.createDirectories(inMemory, PosixFilePermissions.asFileAttribute(ownerOnly));
+  }
+
+  /// Several daemons may share a machine.
+  private Path memorySpools() {
+    return MEMORY.resolve("skein-spool-" + OldCopies.id(store.root().toString()));
+  }
+
+  /// Returns the old copies with which a first round can begin.
+  public BaseCopies bases() {
+    return new ReusableCopies(staging, disk);
+  }
+
+  /// Moves the old copies of the job's base into a standby's directory.
+  ///
+  /// @return whether that directory has all of the job's volumes, and they are on the disk
+  public boolean inherit(VolumeJob job, Path copies) throws IOException {
+    Mounts.checkName(job.getBaseId());
+    var base = store.root().resolve(InactiveCopies.RETIRED).resolve(job.getBaseId());
+    if (hasVolumes(base, job)) {
+      disk.erase(copies);
+      disk.makeDirectory(Objects.requireNonNull(copies.getParent()));
+      disk.rename(base, copies);
+      store.disksChanged();
+    }
+    if (!hasVolumes(copies, job)) {
+      return false;
+    }
+    Files.deleteIfExists(copies.resolve(InactiveCopies.KEPT));
+    for (var name : job.getVolumesList()) {
+      staging.eraseStrayParts(copies.resolve(name));
+    }
+    disk.syncTree(copies);
+    return true;
+  }
+
+  private static boolean hasVolumes(Path copies, VolumeJob job) {
+    return job.getVolumesList().stream()
+        .allMatch(name -> Files.isDirectory(copies.resolve(name).resolve("_data")));
   }
 
   private Path below(String area, String standbyId) throws IOException {
@@ -95,7 +153,7 @@ public final class StandbyDirectories {
     for (var name : names) {
       staging.eraseStrayParts(copies.resolve(name));
     }
-    staging.markKept(copies, standby);
+    staging.markKept(copies, standby.toBuilder().setSpare(true).build());
     var retired = store.root().resolve(InactiveCopies.RETIRED);
     disk.makeDirectory(retired);
     // A restored swarm may order a standby again whose copy was retired.
@@ -116,6 +174,15 @@ public final class StandbyDirectories {
     var spools = store.root().resolve(SPOOLS);
     for (var id : VolumeStore.entries(spools).stream().filter(gone).toList()) {
       staging.spares().delete(spools.resolve(id));
+    }
+    if (Files.exists(memorySpools())) {
+      var ids = VolumeStore.entries(memorySpools());
+      for (var id : ids.stream().filter(gone).toList()) {
+        disk.erase(memorySpools().resolve(id));
+      }
+      if (!ids.isEmpty() && VolumeStore.entries(memorySpools()).isEmpty()) {
+        Files.deleteIfExists(memorySpools());
+      }
     }
   }
 }

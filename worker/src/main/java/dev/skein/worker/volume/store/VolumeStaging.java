@@ -354,6 +354,7 @@ public final class VolumeStaging {
     var times = RetiredVolume.newBuilder().setRetiredAt(Times.timestamp(now));
     if (job.hasKeepOld()) {
       times.setExpiresAt(Times.timestamp(now.plus(Times.duration(job.getKeepOld()))));
+      times.setSpare(job.getSpare());
     }
     disk.write(copies.resolve(InactiveCopies.KEPT), times.build().toByteArray());
   }

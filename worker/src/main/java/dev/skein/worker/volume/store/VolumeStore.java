@@ -13,6 +13,7 @@ import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.Volume;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
@@ -23,6 +24,7 @@ import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
@@ -393,6 +395,11 @@ public final class VolumeStore {
   public Path directory() throws IOException {
     makeDirectory(root, "rwx------");
     return root;
+  }
+
+  /// The file system that has the volumes, or will have them.
+  public FileStore fileStore() throws IOException {
+    return Files.getFileStore(Files.exists(root) ? root : Objects.requireNonNull(root.getParent()));
   }
 
   /// The names of all volumes, sorted.

@@ -281,7 +281,7 @@ class StandbySchedulingTest {
     assertThat(on("f", RESERVED)).isEqualTo("f REFUSE");
     now = now.plusSeconds(100);
     var end = now.plus(StandbySettings.TAKEOVER_WAIT);
-    on("f", OK, round(1));
+    on("f", new VolumeJobEvent.Refused(StandbySettings.LEASE), round(1));
 
     now = end.minusMillis(1);
     follow(standby("s"), failover("f"));

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.host.process.Signal;
+import dev.skein.proto.v1.LeaseTerm;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.RenewalAnswer;
 import dev.skein.proto.v1.RenewalRequest;
@@ -164,7 +165,7 @@ class NodeLeasesTest {
     ownerPort.serveLeases(
         (_, _, stream) -> {
           var link = new LeaseLink(stream);
-          link.ask(1);
+          link.ask(1, LeaseTerm.LEASE_TERM_SHORT);
           answer.complete(link.awaitAnswer().verdict());
         });
     return answer.get();

@@ -1,6 +1,11 @@
 package dev.skein.worker.volume.lease;
 
+import static dev.skein.proto.v1.LeaseTerm.LEASE_TERM_HOLDS_LONG;
+import static dev.skein.proto.v1.LeaseTerm.LEASE_TERM_SHORT;
+import static dev.skein.proto.v1.LeaseTerm.LEASE_TERM_UNSPECIFIED;
+import static dev.skein.proto.v1.LeaseTerm.LEASE_TERM_WANTS_LONG;
 import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_DEPOSED;
+import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_EXTENDED;
 import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_GRANTED;
 import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_RELEASED;
 import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_WAIT;
@@ -25,6 +30,7 @@ import org.junit.jupiter.api.Test;
 
 class OwnerLeaseTest {
   private static final long LEASE = StandbySettings.LEASE.toMillis();
+  private static final long LONG = StandbySettings.LONG_LEASE.toMillis();
   private static final long TICK = OwnerLease.TICK.toMillis();
 
   private final OwnerLease lease = new OwnerLease(LEASE);
@@ -48,7 +54,7 @@ class OwnerLeaseTest {
     var effects =
         anHourWith(
             effect ->
-                effect instanceof AskStandby(var sentAt)
+                effect instanceof AskStandby(var sentAt, _)
                     ? lease.standbyAnswered(sentAt, LEASE_VERDICT_GRANTED, sentAt)
                     : List.of());
 
@@ -60,7 +66,7 @@ class OwnerLeaseTest {
     var effects =
         anHourWith(
             effect ->
-                effect instanceof AskLeader(var sentAt)
+                effect instanceof AskLeader(var sentAt, _)
                     ? lease.leaderAnswered(sentAt, LEASE_VERDICT_GRANTED)
                     : List.of());
 
@@ -70,10 +76,10 @@ class OwnerLeaseTest {
 
   @Test
   void aRefusalSendsTheOwnerToTheLeaderAtOnceAndOnlyOnce() {
-    assertThat(lease.tick(1000)).containsExactly(new AskStandby(1000));
+    assertThat(lease.tick(1000)).containsExactly(new AskStandby(1000, LEASE_TERM_SHORT));
 
     assertThat(lease.standbyAnswered(1000, LEASE_VERDICT_WAIT, 1010))
-        .containsExactly(new AskLeader(1010));
+        .containsExactly(new AskLeader(1010, false));
     assertThat(lease.tick(2000)).isEmpty();
     assertThat(lease.leaderAnswered(1010, LEASE_VERDICT_WAIT)).isEmpty();
     assertThat(lease.deadline()).isEqualTo(LEASE);
@@ -88,7 +94,7 @@ class OwnerLeaseTest {
     assertThat(lease.standbyAnswered(3000, LEASE_VERDICT_GRANTED, 60_000))
         .containsExactly(new Extend(3000 + LEASE));
     assertThat(lease.standbyAnswered(1000, LEASE_VERDICT_GRANTED, 60_000)).isEmpty();
-    assertThat(lease.tick(60_000)).containsExactly(new AskLeader(60_000));
+    assertThat(lease.tick(60_000)).containsExactly(new AskLeader(60_000, false));
   }
 
   @Test
@@ -97,7 +103,7 @@ class OwnerLeaseTest {
 
     assertThat(lease.standbyAnswered(1001, LEASE_VERDICT_GRANTED, 2000)).isEmpty();
     assertThat(lease.standbyAnswered(1000, LEASE_VERDICT_DEPOSED, 2000))
-        .containsExactly(new AskLeader(2000));
+        .containsExactly(new AskLeader(2000, false));
   }
 
   @Test
@@ -123,7 +129,7 @@ class OwnerLeaseTest {
     assertThat(lease.standbyAnswered(1000, LEASE_VERDICT_GRANTED, 1100)).isEmpty();
     assertThat(lease.leaderAnswered(1000, LEASE_VERDICT_GRANTED)).isEmpty();
     assertThat(lease.deadline()).isZero();
-    assertThat(lease.renew(3000)).containsExactly(new AskLeader(3000));
+    assertThat(lease.renew(3000)).containsExactly(new AskLeader(3000, false));
     assertThat(lease.leaderAnswered(3000, LEASE_VERDICT_RELEASED)).containsExactly(new Release());
   }
 
@@ -150,9 +156,9 @@ class OwnerLeaseTest {
     var order = VolumeOrder.getDefaultInstance();
     var refused = StandbyPromise.NONE.refused().promised(order);
 
-    assertThat(StandbyPromise.NONE.verdict()).isEqualTo(LEASE_VERDICT_WAIT);
-    assertThat(refused.verdict()).isEqualTo(LEASE_VERDICT_WAIT);
-    assertThat(refused.resumed().verdict()).isEqualTo(LEASE_VERDICT_GRANTED);
+    assertThat(StandbyPromise.NONE.verdict(LEASE_TERM_SHORT, false)).isEqualTo(LEASE_VERDICT_WAIT);
+    assertThat(refused.verdict(LEASE_TERM_SHORT, false)).isEqualTo(LEASE_VERDICT_WAIT);
+    assertThat(refused.resumed().verdict(LEASE_TERM_SHORT, false)).isEqualTo(LEASE_VERDICT_GRANTED);
     assertThat(StandbyPromise.NONE.refused().resumed()).isEqualTo(StandbyPromise.NONE);
   }
 
@@ -172,13 +178,62 @@ class OwnerLeaseTest {
               asked.get(random.nextBoolean() ? asked.size() - 1 : random.nextInt(asked.size())));
         }
         var answered = granted.isEmpty() ? null : granted.get(random.nextInt(granted.size()));
-        if (answered instanceof AskStandby(var sentAt)) {
+        if (answered instanceof AskStandby(var sentAt, _)) {
           owner.standbyAnswered(sentAt, LEASE_VERDICT_GRANTED, now);
-        } else if (answered instanceof AskLeader(var sentAt)) {
+        } else if (answered instanceof AskLeader(var sentAt, _)) {
           owner.leaderAnswered(sentAt, LEASE_VERDICT_GRANTED);
         }
       }
       assertThat(owner.deadline()).as("seed %d", seed).isLessThanOrEqualTo(refusedAt + LEASE);
     }
+  }
+
+  @Test
+  void aDaemonThatStopsGetsALongLeaseFromEitherGrantor() {
+    assertThat(lease.prepareStop(1000)).containsExactly(new AskStandby(1000, LEASE_TERM_WANTS_LONG));
+    assertThat(lease.tick(1500)).containsExactly(new AskLeader(1500, true));
+    assertThat(lease.isLong(1500)).isFalse();
+
+    assertThat(lease.leaderAnswered(1500, LEASE_VERDICT_EXTENDED))
+        .containsExactly(new Extend(1500 + LONG));
+    assertThat(lease.isLong(1500)).isTrue();
+    lease.renew(3000);
+    assertThat(lease.standbyAnswered(3000, LEASE_VERDICT_GRANTED, 3000)).isEmpty();
+  }
+
+  @Test
+  void theOwnerDeclaresAShortLeaseOnlyOnceItsFencesHaveIt() {
+    lease.renew(1000);
+    lease.standbyAnswered(1000, LEASE_VERDICT_EXTENDED, 1000);
+    assertThat(lease.leaderAnswered(2000, LEASE_VERDICT_GRANTED)).isEmpty();
+    assertThat(lease.renew(30_000)).containsExactly(new AskStandby(30_000, LEASE_TERM_HOLDS_LONG));
+
+    assertThat(lease.standbyAnswered(30_000, LEASE_VERDICT_GRANTED, 30_000))
+        .containsExactly(new OwnerLease.Shorten(30_000 + LEASE));
+    assertThat(lease.renew(31_000)).containsExactly(new AskStandby(31_000, LEASE_TERM_HOLDS_LONG));
+    lease.shortened();
+    assertThat(lease.renew(32_000)).containsExactly(new AskStandby(32_000, LEASE_TERM_SHORT));
+    assertThat(lease.standbyAnswered(31_000, LEASE_VERDICT_EXTENDED, 32_000))
+        .containsExactly(new Extend(31_000 + LEASE));
+  }
+
+  @Test
+  void aFailoverWaitsForALongLeaseUntilTheOwnerHasGivenItUp() {
+    var promise = StandbyPromise.NONE.promised(VolumeOrder.getDefaultInstance());
+    var byLeader = VolumeOrder.newBuilder().setLeaseExtensions(1).build();
+
+    for (var extended :
+        List.of(
+            promise.asked(LEASE_TERM_WANTS_LONG, false, 5000),
+            promise.asked(LEASE_TERM_SHORT, true, 5000),
+            promise.told(byLeader, 5000).told(byLeader, 9000))) {
+      assertThat(extended.asked(LEASE_TERM_HOLDS_LONG, false, 6000).left(25_000))
+          .hasMillis(LONG - 20_000);
+      assertThat(extended.left(LONG)).hasMillis(LEASE);
+      assertThat(extended.asked(LEASE_TERM_SHORT, false, 6000).left(7000)).hasMillis(LEASE);
+    }
+    assertThat(promise.verdict(LEASE_TERM_UNSPECIFIED, true)).isEqualTo(LEASE_VERDICT_GRANTED);
+    assertThat(promise.refused().asked(LEASE_TERM_WANTS_LONG, false, 5000).left(5000))
+        .hasMillis(LEASE);
   }
 }

@@ -76,7 +76,7 @@ class DamagedRoundTest {
 
   private void fetch(byte[] stream) throws IOException {
     var in = new ByteArrayInputStream(stream);
-    lab.copy.fetch(RoundLab.NAMES, in, OutputStream.nullOutputStream(), _ -> {});
+    lab.copy.fetch(RoundLab.NAMES, lab.plan, in, OutputStream.nullOutputStream(), _ -> {});
   }
 
   private void assertRefused(String reason, byte[] stream) throws IOException {

@@ -2,11 +2,13 @@ package dev.skein.worker.volume.standby;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.process.IoRunnable;
 import dev.skein.host.process.Polling;
 import dev.skein.host.process.Programs;
+import dev.skein.proto.v1.RoundResult;
 import dev.skein.proto.v1.StandbyRound;
 import dev.skein.worker.volume.Watch;
 import java.io.FilterOutputStream;
@@ -43,6 +45,8 @@ final class RoundLab {
   Watch watch = () -> {};
   InstantSource clock = InstantSource.system();
   Duration settling = SETTLING;
+  FetchPlan plan = FetchPlan.plain(InstantSource.system());
+  int manyEntries = BusyEntries.ENTRIES_MIN;
   long readBudget;
   boolean isSealed;
 
@@ -79,7 +83,7 @@ final class RoundLab {
   void fetch() throws Exception {
     var sender =
         new RoundSender(
-            volumes, NAMES, spool, clock, new RoundSender.Limits(settling, readBudget, null));
+            volumes, NAMES, spool, clock, new RoundSender.Limits(settling, readBudget, null, manyEntries));
     RoundSender.Pause pause =
         work -> {
           beforeFreeze.run();
@@ -119,7 +123,7 @@ final class RoundLab {
                 });
     try (var in = Channels.newInputStream(down.source());
         var out = Channels.newOutputStream(up.sink())) {
-      copy.fetch(NAMES, in, out, _ -> {});
+      copy.fetch(NAMES, plan, in, out, _ -> {});
     } finally {
       assertThat(server.join(Duration.ofMinutes(2))).isTrue();
       assertThat(bugs).isEmpty();
@@ -132,6 +136,11 @@ final class RoundLab {
     copy.commit();
     copy.apply();
     return copy.round();
+  }
+
+  /// The name of the source's index of the latest round.
+  long index() throws IOException {
+    return RoundResult.parseFrom(ChecksummedFile.read(directory.resolve("round"))).getIndex();
   }
 
   /// A wire that runs the action before the byte with this number, or never.

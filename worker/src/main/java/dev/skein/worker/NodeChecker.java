@@ -12,13 +12,16 @@ import dev.skein.proto.v1.NodePart;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.check.DiskCheck;
 import dev.skein.worker.check.PeerWatch;
+import dev.skein.worker.check.SecondDiskChecks;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import java.net.InetAddress;
+import java.nio.file.Path;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /// Checks the node's disk, containerd, log relay and peers, and makes the data path avoid the peers
@@ -36,6 +39,7 @@ final class NodeChecker {
   private final Executor blocking;
   private final Runnable changed;
   private final DiskCheck disk;
+  private final SecondDiskChecks otherDisks;
   private final PeerWatch peers;
   private final PeriodicWork work;
   private final AtomicBoolean asksContainerd = new AtomicBoolean();
@@ -48,6 +52,7 @@ final class NodeChecker {
   NodeChecker(
       WorkerConfig config,
       ContainerRuntime containers,
+      Supplier<Set<Path>> secondDisks,
       NodeIngress ingress,
       NodeNetworks networks,
       AgentHandle agent,
@@ -61,6 +66,7 @@ final class NodeChecker {
     this.changed = changed;
     Runnable soon = () -> Thread.ofVirtual().name("node-description").start(changed);
     disk = new DiskCheck(config.directory().resolve(DISK_FILE), config.nanoTime(), soon);
+    otherDisks = new SecondDiskChecks(secondDisks, config.nanoTime(), soon);
     peers = new PeerWatch(config.address(), HostTaskNetwork.PROBED_PORT, this::avoid, soon);
     work = new PeriodicWork("node-check", this::pauseNanos, this::check);
   }
@@ -80,6 +86,7 @@ final class NodeChecker {
     peers.round(nodes());
     if (!peers.isBusy() || round++ % ROUNDS_PER_CHECK == 0) {
       disk.check();
+      otherDisks.check();
       checkRuntime();
     }
   }
@@ -149,7 +156,7 @@ final class NodeChecker {
   /// Adds what is wrong. Call it after the runtimes have described themselves.
   void describe(NodeDescription.Builder description) {
     var checks = peers.report().toBuilder();
-    disk.condition().ifPresent(checks::addConditions);
+    disk.condition().or(otherDisks::condition).ifPresent(checks::addConditions);
     if (containers.isInUse() && !containers.lastMissing().isEmpty()) {
       checks.addConditions(
           NodeConditions.of(

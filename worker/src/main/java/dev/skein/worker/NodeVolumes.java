@@ -41,12 +41,14 @@ import dev.skein.worker.volume.store.VolumeGuard;
 import dev.skein.worker.volume.store.VolumeStaging;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
@@ -279,6 +281,11 @@ final class NodeVolumes implements AutoCloseable {
       LOG.debug("the volumes can't be listed", e);
       return false;
     }
+  }
+
+  /// See [VolumeWatcher#secondDisks].
+  Set<Path> secondDisks() {
+    return watcher.secondDisks();
   }
 
   NodeLeases leases() {

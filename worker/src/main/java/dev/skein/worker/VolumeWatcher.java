@@ -10,9 +10,15 @@ import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.volume.store.VolumeInventory;
+import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -34,6 +40,7 @@ final class VolumeWatcher implements AutoCloseable {
   private final Semaphore changes = new Semaphore(0);
   private volatile @Nullable NodeVolumeNames names;
   private volatile long room = -1;
+  private volatile Set<Path> secondDisks = Set.of();
   private volatile boolean closed;
 
   VolumeWatcher(ContainerRuntime containers) {
@@ -98,12 +105,27 @@ final class VolumeWatcher implements AutoCloseable {
       var before = names;
       var after = VolumeInventory.of(containers.volumes());
       names = after;
+      secondDisks = secondDisks(containers.volumes());
       var hasOtherRoom = measureRoom();
       return hasOtherRoom || !after.equals(before);
-    } catch (IOException e) {
+    } catch (IOException | UncheckedIOException e) {
       LOG.debug("the volumes can't be listed", e);
       return false;
     }
+  }
+
+  /// Returns the roots on second disks that have volumes. Does not block.
+  Set<Path> secondDisks() {
+    return secondDisks;
+  }
+
+  private static Set<Path> secondDisks(VolumeStore store) throws IOException {
+    var roots = new HashSet<Path>();
+    for (var name : store.roots().all().size() == 1 ? List.<String>of() : store.names()) {
+      roots.add(store.roots().of(name));
+    }
+    roots.remove(store.roots().main());
+    return roots;
   }
 
   /// Each new figure is a commit, so the figure follows only large changes, and it leaves 0 only for

@@ -28,7 +28,7 @@ import java.util.function.ToDoubleFunction;
 /// Clients use the manager's published ports.
 ///
 /// Arguments: file systems (`ext4,xfs`), megabytes (2000), seconds of each load (90), seconds
-/// between rounds (30).
+/// between rounds (30), files of [FreezeBench] (10000). 0 megabytes leave PostgreSQL out.
 @RealTime
 public record StandbyBench(SwarmUnderTest swarm, DevNode manager, String image, int every) {
   private static final int PRIMARY = 5432;
@@ -42,13 +42,18 @@ public record StandbyBench(SwarmUnderTest swarm, DevNode manager, String image, 
     var megabytes = args.length > 1 ? Integer.parseInt(args[1]) : 2000;
     var seconds = args.length > 2 ? Integer.parseInt(args[2]) : 90;
     var every = args.length > 3 ? Integer.parseInt(args[3]) : 30;
+    var files = args.length > 4 ? Integer.parseInt(args[4]) : 10_000;
     Figures.printHost();
     for (var system : systems.split(",", -1)) {
       try (var swarm = new SwarmUnderTest(Path.of(LocalCluster.launcher()))) {
         swarm.start(1, 2, "{}", system);
         Figures.print("file system", system);
-        var image = Postgres.push(swarm.sandbox());
-        new StandbyBench(swarm, swarm.nodes().getFirst(), image, every).run(megabytes, seconds);
+        var manager = swarm.nodes().getFirst();
+        new FreezeBench(swarm, manager).run(files);
+        if (megabytes > 0) {
+          var image = Postgres.push(swarm.sandbox());
+          new StandbyBench(swarm, manager, image, every).run(megabytes, seconds);
+        }
       }
     }
     Figures.print("load at the end", Figures.load());
@@ -172,7 +177,7 @@ public record StandbyBench(SwarmUnderTest swarm, DevNode manager, String image, 
           .getJobsList()
           .stream()
           .map(VolumeJobStatus::getJob)
-          .filter(StandbySettings::isStandby)
+          .filter(job -> StandbySettings.isStandby(job) && job.getVolumesList().contains("db"))
           .map(job -> job.getRound())
           .findFirst()
           .orElse(StandbyRound.getDefaultInstance());

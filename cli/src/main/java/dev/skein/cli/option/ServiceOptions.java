@@ -50,7 +50,8 @@ public final class ServiceOptions {
               .flag(
                   "volume-roaming",
                   "Let a replica start with empty volumes on another node instead of waiting for"
-                      + " its own"));
+                      + " its own"),
+          row(SERVICE, "VolumeTogether", SWITCH, "x-skein.volume_together", "Volume Together"));
 
   public static final OptionGroup NETWORK_ROWS =
       new OptionGroup(

@@ -5,6 +5,7 @@ import static dev.skein.cli.option.OptionType.COUNT;
 import static dev.skein.cli.option.OptionType.DURATION;
 import static dev.skein.cli.option.OptionType.SWITCH;
 import static dev.skein.cli.option.OptionType.TEXT;
+import static dev.skein.cli.option.OptionType.TEXT_SET;
 import static dev.skein.cli.option.OptionType.choice;
 import static dev.skein.cli.option.ServiceOption.NONE;
 import static dev.skein.cli.option.ServiceOption.row;
@@ -61,6 +62,11 @@ public final class VolumeOptions {
               .flag(
                   "backup-command",
                   "Run this in the task before a backup, such as a dump into the volume"),
+          row(BACKUP, "Include", TEXT_SET.named("target"), "x-skein.backup.include", "Include")
+              .flag(
+                  "backup-include",
+                  "Also back up the bind, or the volume with driver options, at this target")
+              .addAndRemove("Stop backing up the mount at this target"),
           row(BACKUP, "KeepLast", SNAPSHOTS, "x-skein.backup.keep.last", NONE),
           row(BACKUP, "KeepDaily", SNAPSHOTS, "x-skein.backup.keep.daily", NONE),
           row(BACKUP, "KeepWeekly", SNAPSHOTS, "x-skein.backup.keep.weekly", NONE),

@@ -220,4 +220,17 @@ class SharedVolumesTest extends StackWorld {
 
     assertThat(nodes("app", "web")).containsExactlyInAnyOrder("a", "b");
   }
+
+  @Test
+  void replicasThatWriteAreSpreadUnlessTheyAskToStayTogether() throws Rejection {
+    for (var name : List.of("apart", "together")) {
+      mount(name, name);
+      replicas(name, 2);
+    }
+    spec("together").setVolumeTogether(true);
+    deployed();
+
+    assertThat(nodes("apart")).doesNotHaveDuplicates();
+    assertThat(nodes("together")).hasSize(2).containsOnly(nodes("together").getFirst());
+  }
 }

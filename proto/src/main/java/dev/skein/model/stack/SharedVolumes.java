@@ -2,6 +2,7 @@ package dev.skein.model.stack;
 
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
+import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
@@ -36,6 +37,7 @@ public final class SharedVolumes {
         return false;
       }
       return !hasSeveralTasks(service)
+          || service.getVolumeTogether()
           || (!spreads(service) && (!writes || NodePaths.isPath(volume)));
     }
   }
@@ -76,7 +78,7 @@ public final class SharedVolumes {
                       .filter(other -> NodePaths.overlap(path, other))
                       .forEach(other -> writes.merge(other, isWritten, Boolean::logicalOr)));
       service.getTaskTemplate().getContainerSpec().getMountsList().stream()
-          .filter(SharedVolumes::isPlain)
+          .filter(mount -> isPlain(mount) || (isBound(mount) && service.getVolumeTogether()))
           .forEach(
               mount -> writes.merge(mount.getSource(), !mount.getReadOnly(), (a, b) -> a || b));
       writes.forEach(
@@ -120,12 +122,46 @@ public final class SharedVolumes {
         && mount.getVolumeOptions().getDriverConfig().getOptionsCount() == 0;
   }
 
+  private static boolean isBound(MountSpec mount) {
+    return mount.getType() == MountType.MOUNT_TYPE_VOLUME
+        && !mount.getSource().contains("{{")
+        && Mounts.isBound(mount.getVolumeOptions().getDriverConfig().getOptionsMap());
+  }
+
+  /// Returns the services of each volume with the option `bind` that several tasks use and one of
+  /// them writes to. Nothing ties them to one node unless they all ask for that.
+  public static SortedMap<String, List<ServiceSpec>> spreadBinds(List<ServiceSpec> services) {
+    var users = new TreeMap<String, List<ServiceSpec>>();
+    var written = new HashSet<String>();
+    for (var service : services) {
+      for (var mount : service.getTaskTemplate().getContainerSpec().getMountsList()) {
+        if (isBound(mount) && !service.getVolumeRoaming()) {
+          users.computeIfAbsent(mount.getSource(), _ -> new ArrayList<>()).add(service);
+          if (!mount.getReadOnly()) {
+            written.add(mount.getSource());
+          }
+        }
+      }
+    }
+    users.keySet().retainAll(written);
+    users.replaceAll((_, all) -> all.stream().distinct().toList());
+    users
+        .values()
+        .removeIf(
+            all ->
+                (all.size() == 1 && !hasSeveralTasks(all.getFirst()))
+                    || all.stream().allMatch(ServiceSpec::getVolumeTogether));
+    return users;
+  }
+
   private static boolean isExchange(List<Use> uses) {
     return uses.stream()
         .filter(Use::writes)
         .anyMatch(
             use ->
-                uses.size() > 1 || (NodePaths.isPath(use.volume) && hasSeveralTasks(use.service)));
+                uses.size() > 1
+                    || ((NodePaths.isPath(use.volume) || use.service.getVolumeTogether())
+                        && hasSeveralTasks(use.service)));
   }
 
   /// The uses of each volume that several services mount and one of them writes to.

@@ -20,6 +20,9 @@ public final class Mounts {
   /// The only volume driver.
   public static final String DRIVER = "local";
 
+  /// The label of a volume that names the mount point of the disk on which it is kept.
+  public static final String DISK_LABEL = "skein.disk";
+
   private static final int MOUNTS_MAX = 256;
   private static final int PATH_CHARS_MAX = 4_095;
   private static final int MODE_MAX = 07777;
@@ -46,6 +49,19 @@ public final class Mounts {
   /// The words of the driver option `o`. In a password, two commas stand for one, and stay two.
   public static List<String> flags(Map<String, String> options) {
     return FLAG.matcher(options.getOrDefault("o", "")).results().map(MatchResult::group).toList();
+  }
+
+  /// Returns the disk that a volume's labels name; "" for that of the data root.
+  public static String disk(Map<String, String> labels) {
+    return labels.getOrDefault(DISK_LABEL, "");
+  }
+
+  /// Checks the disk that a volume's labels name.
+  public static void checkDisk(Map<String, String> labels, Map<String, String> options) {
+    if (!disk(labels).isEmpty()) {
+      checkPath("label " + DISK_LABEL, disk(labels));
+      require(options.isEmpty(), "a volume with driver options can't have the label " + DISK_LABEL);
+    }
   }
 
   /// Whether a volume may have this name, which is then safe as a file's name.
@@ -149,6 +165,10 @@ public final class Mounts {
       checkDriver(driver.getName(), driver.getOptionsMap());
     }
     var options = mount.getVolumeOptions();
+    checkDisk(options.getLabelsMap(), driver.getOptionsMap());
+    require(
+        !mount.getSource().isEmpty() || disk(options.getLabelsMap()).isEmpty(),
+        "the volume at " + mount.getTarget() + " needs a name for the label " + DISK_LABEL);
     checkSubpath(options.getSubpath(), "volume");
     if (!options.getSeedImage().isEmpty()) {
       checkImage(options.getSeedImage(), mount);

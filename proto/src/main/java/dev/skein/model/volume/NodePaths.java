@@ -1,5 +1,6 @@
 package dev.skein.model.volume;
 
+import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.TaskSpec;
@@ -24,14 +25,23 @@ public final class NodePaths {
   public static SortedMap<String, Boolean> of(TaskSpec task) {
     var paths = new TreeMap<String, Boolean>();
     for (MountSpec mount : task.getContainerSpec().getMountsList()) {
-      if (Mounts.type(mount) == MountType.MOUNT_TYPE_BIND && isPath(mount.getSource())) {
+      if (Mounts.type(mount) == MountType.MOUNT_TYPE_BIND && mayHoldData(mount.getSource())) {
         var path = Path.of(mount.getSource()).normalize().toString();
-        if (!SYSTEM.matcher(path).matches()) {
-          paths.merge(path, !mount.getReadOnly(), Boolean::logicalOr);
-        }
+        paths.merge(path, !mount.getReadOnly(), Boolean::logicalOr);
       }
     }
     return paths;
+  }
+
+  /// Whether a container may write to the normalized path, or below it.
+  public static boolean writesTo(ContainerSpec container, String path) {
+    return of(TaskSpec.newBuilder().setContainerSpec(container).build()).entrySet().stream()
+        .anyMatch(bound -> bound.getValue() && overlap(bound.getKey(), path));
+  }
+
+  /// Whether a bind's source is such a path.
+  public static boolean mayHoldData(String source) {
+    return isPath(source) && !SYSTEM.matcher(Path.of(source).normalize().toString()).matches();
   }
 
   /// Whether a mount's source is a path, and not a volume's name.

@@ -10,6 +10,7 @@ import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.UpdateStatus;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobCode;
 import org.jspecify.annotations.Nullable;
 
 /// A stored code says what an older program reads from the message beside it. So no code outlasts
@@ -51,6 +52,7 @@ final class CodeInvariant {
           new Codes(
               status.getMessageCode(),
               MessageCodes.of(status.toBuilder().clearMessageCode().build()));
+      case VolumeJob job when job.getMessageCode() == VolumeJobCode.VOLUME_JOB_CODE_NO_ROOM -> null;
       case VolumeJob job when job.getMessageCodeValue() != 0 ->
           new Codes(
               job.getMessageCode(), MessageCodes.of(job.toBuilder().clearMessageCode().build()));

@@ -40,7 +40,8 @@ final class SimulatedQuorum {
       if (!candidates.isEmpty()) {
         leading = cluster.chance().of(candidates);
         cluster.trace("%s leads", leading.id());
-        cluster.elect(lostAt.plus(STANDSTILL).isBefore(cluster.now()));
+        cluster.elect(
+            lostAt.plus(STANDSTILL).isBefore(cluster.now()) || leading.wasOutOfActionAfter(lostAt));
       }
     }
     var faults = cluster.standbys().faults();

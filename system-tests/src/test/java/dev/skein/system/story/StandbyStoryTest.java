@@ -9,6 +9,8 @@ import dev.skein.chaos.fault.FaultTarget;
 import dev.skein.chaos.fault.Injection;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
+import dev.skein.model.volume.StandbySettings;
+import dev.skein.system.client.Standbys;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Launcher;
@@ -17,6 +19,7 @@ import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -229,18 +232,98 @@ final class StandbyStoryTest {
 
   @Test
   @Order(6)
-  void aDrainMovesTheDatabaseToItsStandbyAndLosesNothing() throws Exception {
+  void aDrainSwapsTheRolesAndLosesNothing() throws Exception {
+    var before = rows(second);
+    var oldCopies = oldCopies();
     skein("node update --availability drain --move-volumes " + second);
-
     awaitRowOf(first);
-    var written = oldRows(second);
-    assertThat(rows(first).subList(0, written.size())).isEqualTo(written);
+
+    assertThat(rows(first).subList(0, before.size())).isEqualTo(before);
+    assertThat(skein("volume ls --cluster")).containsPattern(second + ", [0-9]+s old");
+    Standbys.awaitCaughtUp(cli, VOLUME, second.name());
+    assertThat(oldCopies()).isEqualTo(oldCopies);
     skein("node update --availability active " + second);
-    awaitStandby(first, second);
+  }
+
+  private static List<String> oldCopies() {
+    return skein("volume ls --cluster --format {{.RetiredID}}").lines().filter(id -> !id.isBlank()).toList();
   }
 
   @Test
   @Order(7)
+  void theDatabaseWritesOnWhileItsDaemonRestarts() throws Exception {
+    var since = Instant.now().getEpochSecond();
+    first.whileHeld(
+        () -> {
+          var daemon = first.daemon().orElseThrow();
+          daemon.destroy();
+          daemon.onExit().join();
+        });
+    var end = Instant.now().plus(StandbySettings.TAKEOVER_WAIT).getEpochSecond();
+    Await.soon(
+        "the database outlasts a short lease",
+        () -> assertThat(time(rows(first).getLast())).isGreaterThan(end));
+    first.start();
+    Standbys.awaitCaughtUp(cli, VOLUME, second.name());
+
+    var seconds = rows(first).stream().map(StandbyStoryTest::time).filter(at -> at >= since).toList();
+    for (var i = 1; i < seconds.size(); i++) {
+      assertThat(seconds.get(i) - seconds.get(i - 1)).isLessThanOrEqualTo(3);
+    }
+  }
+
+  @Test
+  @Order(8)
+  void aMoveRepairsADamagedStandbyBeforeItStopsTheTask() throws Exception {
+    var table = first.data().resolve("volumes/" + VOLUME + "/_data/table");
+    Files.writeString(table, "the owner's bytes");
+    Standbys.awaitCaughtUp(cli, VOLUME, second.name());
+    try (var files = Files.walk(second.data().resolve("volumes/.standby"))) {
+      var copy = files.filter(file -> file.endsWith("table")).findFirst().orElseThrow();
+      Files.writeString(copy, "four", StandardOpenOption.WRITE);
+    }
+
+    skein("volume move ? --to ?", VOLUME, second.name());
+
+    assertThat(second.data().resolve("volumes/" + VOLUME + "/_data/table")).hasContent("the owner's bytes");
+    skein("volume move ? --to ? --keep-old 1h", VOLUME, first.name());
+    awaitStandby(first, second);
+    assertThat(skein("volume ls --cluster -f ? --format {{.Status}}", "node=" + second)).contains("old copy");
+  }
+
+  @Test
+  @Order(9)
+  void aVolumeOnASecondDiskMovesAndABindIsBackedUp(@TempDir Path disk) throws Exception {
+    Files.createDirectory(disk.resolve("skein-volumes"));
+    var bound = Files.createDirectory(disk.resolve("srv"));
+    Files.writeString(bound.resolve("file"), "in a bind");
+    skein("secret create restic ?", Files.writeString(disk.resolve("password"), "secret").toString());
+    skein("volume repository add nas ? --password-secret restic", disk.resolve("repo").toString());
+    skein(
+        "service create --name fast --init --constraint node.role==worker --standby-every 1s --mount ? --mount ? --backup-include /srv ? sh -c ?",
+        "source=fast,target=/data,volume-label=skein.disk=" + disk,
+        "type=bind,target=/srv,source=" + bound,
+        lab.sandbox().orElseThrow().image(),
+        "echo start >>/data/starts; exec sleep 1000");
+    var owner = lab.node(skein("service ps --format {{.Node}} fast"));
+    var other = owner.name().equals(first.name()) ? second : first;
+    Standbys.awaitCaughtUp(cli, "fast", other.name());
+
+    skein("volume move fast --to " + other);
+    skein("volume checkpoint fast --name one");
+    skein("volume revert --force fast one");
+    skein("volume backup fast.1-srv");
+    skein("volume restore fast.1-srv --to " + other);
+
+    assertThat(other.data().resolve("volumes/fast/_data/starts").toRealPath()).startsWith(disk);
+    assertThat(other.data().resolve("volumes/fast.1-srv/_data/file")).hasContent("in a bind");
+    Standbys.awaitCaughtUp(cli, "fast", owner.name());
+    skein("service rm fast");
+    Await.soon("its task is gone", () -> assertThat(lab.list("/tasks").toString()).doesNotContain("/data/starts"));
+  }
+
+  @Test
+  @Order(10)
   void removingTheStackEndsItsTaskAndKeepsTheData() throws Exception {
     skein("stack rm shop");
 

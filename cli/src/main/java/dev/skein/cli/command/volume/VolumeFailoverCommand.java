@@ -24,8 +24,8 @@ final class VolumeFailoverCommand {
   static Leaf command() {
     return Leaf.of(
             "[OPTIONS] VOLUME",
-            "Start the replica of a lost node on the node of its standby, with all its volumes. The"
-                + " writes after the standby's instant stay behind on the lost node.")
+            "Start the replica of a lost or sick node on the node of its standby, with all its"
+                + " volumes. The writes after the standby's instant stay behind on the lost node.")
         .flags(
             Flag.string("from", "node", "The lost node, if several have a volume of that name"),
             Flag.bool("dry-run", "Only show the standby's age, and what would be lost"),

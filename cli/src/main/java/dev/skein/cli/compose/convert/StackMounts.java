@@ -259,10 +259,21 @@ final class StackMounts {
     for (var use : shared.split()) {
       if (!SharedVolumes.spreads(use.service()) && !haveOneNode(List.of(use.service()))) {
         root.warnOfProject(
-            "the replicas of %s write to %s, but each node has its own volumes: if they need the same files, give the service a constraint such as node.hostname==NAME"
+            "the replicas of %s write to %s, but each node has its own volumes: if they need the same files, give the service a constraint such as node.hostname==NAME, or x-skein: {volume_together: true}"
                 .formatted(use.service().getName(), use.volume()));
       }
     }
+    SharedVolumes.spreadBinds(services)
+        .forEach(
+            (volume, users) -> {
+              if (!haveOneNode(users)) {
+                root.warnOfProject(
+                    "the tasks of %s share %s, which is a directory of each node: unless all nodes mount the same files there, give each of these services x-skein: {volume_together: true}"
+                        .formatted(
+                            String.join(", ", users.stream().map(ServiceSpec::getName).toList()),
+                            volume));
+              }
+            });
     if (!together.isEmpty()) {
       root.note(
           "services that share a volume are placed on one node: " + RelativeBinds.some(together));

@@ -103,8 +103,10 @@ public final class Redaction {
           VirtualIp network_id addr
           VmSpec machine_type cpu_model pci_devices card_names
           VmSupport qemu_version machine_types cpu_models
-          VolumeBackupConfig repository schedule timezone
+          VolumeBackupConfig repository schedule timezone include
           VolumeClaim service volume
+          NextStandby id node_id base_id
+          VolumeJob base_id predates disk outside
           VolumeJob volumes source_node_id target_node_id origin backup_service task_id
           VolumeOptions seed_image
           ProjectBind path service
@@ -136,7 +138,7 @@ public final class Redaction {
           TaskStatus message err
           UpdateStatus message
           Upgrade message regression
-          VolumeJob message
+          VolumeJob message cause
           """);
 
   /// Maps and lists of `NAME=value` that keep their names.

@@ -9,6 +9,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.volume.admission.StandbyRules;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.BackupRepositories;
+import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.service.Defaults;
@@ -147,6 +148,7 @@ final class VolumeWeakPoints {
     var foreign =
         service.task.getContainerSpec().getMountsList().stream()
             .filter(mount -> mount.getVolumeOptions().getDriverConfig().getOptionsCount() > 0)
+            .filter(mount -> !OutsideMount.isIncluded(service.spec, mount.getTarget()))
             .map(MountSpec::getSource)
             .filter(written::contains)
             .distinct()
@@ -155,8 +157,8 @@ final class VolumeWeakPoints {
       return Optional.of(
           withoutBackup(service, foreign)
               .setAdvice(
-                  "Skein does not back up a volume with driver options. Remove the options, or back"
-                      + " up its files in another way."));
+                  "Skein backs up a volume with driver options only if x-skein.backup.include names"
+                      + " its target."));
     }
     if (sharers(service).anyMatch(each -> !each.getVolumeBackup().getSchedule().isEmpty())) {
       return Optional.empty();

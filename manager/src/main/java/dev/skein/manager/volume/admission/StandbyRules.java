@@ -10,7 +10,9 @@ import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.network.Networks;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
+import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.StandbySettings;
+import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.state.ClusterState;
@@ -89,11 +91,20 @@ public final class StandbyRules {
         return "its volume %s has driver options, so its files are not Skein's to copy"
             .formatted(source);
       }
+      if (mounts.stream()
+          .filter(other -> volumes.contains(other.getSource()))
+          .anyMatch(other -> !disk(other).equals(disk(mount)))) {
+        return "its volumes are on different disks";
+      }
       if (source.contains("{{") && source.contains(".Node")) {
         return "its volume %s would have another name on another node".formatted(source);
       }
     }
     return null;
+  }
+
+  private static String disk(MountSpec mount) {
+    return Mounts.disk(mount.getVolumeOptions().getLabelsMap());
   }
 
   /// Names the volumes of lost nodes that can't fail over once this node is removed.

@@ -8,6 +8,7 @@ import dev.skein.manager.service.cron.CronException;
 import dev.skein.manager.service.cron.CronSchedule;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.BackupRepositories;
+import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.volume.BackupSettings;
@@ -24,11 +25,17 @@ import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /// Validates the settings with which volumes are backed up.
 public final class VolumeBackupRules {
+  /// Nothing could keep other tasks from a path while these are stopped.
+  public static final String NO_STOP_WITH_INCLUDE =
+      "a backup that includes binds or volumes with driver options can't stop the tasks: use the"
+          + " consistency freeze or command";
+
   private static final int KEEP_MAX = 10_000;
   private static final int PAUSE_SECONDS_MAX = 600;
 
@@ -43,6 +50,15 @@ public final class VolumeBackupRules {
   /// Checks the rules for a service that need no cluster state.
   public static void check(ServiceSpec spec) throws Rejection {
     check(spec.getVolumeBackup());
+    var targets = OutsideMount.of(spec).stream().map(OutsideMount::target).toList();
+    for (var target : spec.getVolumeBackup().getIncludeList()) {
+      if (!targets.contains(OutsideMount.normalized(target))) {
+        throw invalid(
+            "the backups of %s can't include '%s': name the target of a writable bind or of a"
+                + " volume with driver options (%s)",
+            spec.getName(), target, targets.isEmpty() ? "it has none" : String.join(", ", targets));
+      }
+    }
     var obstacle = obstacle(spec);
     if (!obstacle.isEmpty()) {
       throw invalid(
@@ -54,13 +70,15 @@ public final class VolumeBackupRules {
 
   /// Says why the service can't have backups, or returns "" if it can.
   public static String obstacle(ServiceSpec spec) {
-    if (VolumeLocator.volumesOf(spec.getTaskTemplate()).isEmpty()) {
-      return "it mounts no named volume of its node";
+    if (VolumeLocator.volumesOf(spec.getTaskTemplate()).isEmpty()
+        && OutsideMount.included(spec).isEmpty()) {
+      return "it mounts no named volume of its node"
+          + (OutsideMount.of(spec).isEmpty() ? "" : ", and --backup-include names no other mount");
     }
     if (spec.getMode().hasGlobal() || spec.getMode().hasGlobalJob()) {
       return "it is global, and the managers don't record where such a service has its data";
     }
-    return spec.getVolumeRoaming()
+    return spec.getVolumeRoaming() && !VolumeLocator.volumesOf(spec.getTaskTemplate()).isEmpty()
         ? "a roaming replica may start with an empty volume, which would be backed up over its"
             + " history"
         : "";
@@ -72,6 +90,10 @@ public final class VolumeBackupRules {
       throw invalid("the backup's settings and command exceed the limit of %d bytes", BYTES_MAX);
     }
     checkConsistency(config);
+    if (config.getIncludeCount() > 0
+        && config.getConsistency() == BackupConsistency.BACKUP_CONSISTENCY_STOP) {
+      throw invalid("%s", NO_STOP_WITH_INCLUDE);
+    }
     if (config.hasPauseLimit()) {
       checkPauseLimit("backup", config.getPauseLimit());
     }
@@ -152,21 +174,30 @@ public final class VolumeBackupRules {
 
   /// Returns a warning that names the service's writable mounts which a backup omits, if any.
   public static List<String> uncovered(ServiceSpec spec) {
-    var names = omitted(spec);
+    var names = omitted(spec, mount -> !OutsideMount.isIncluded(spec, mount.getTarget()));
     return names.isEmpty()
         ? List.of()
         : List.of(
-            "the backups of %s do not cover %s: keep such data in a named volume"
-                .formatted(spec.getName(), String.join(", ", names)));
+            "the backups of %s do not cover %s: keep such data in a named volume%s"
+                .formatted(
+                    spec.getName(),
+                    String.join(", ", names),
+                    OutsideMount.of(spec).equals(OutsideMount.included(spec))
+                        ? ""
+                        : ", or name its target in x-skein.backup.include or with --backup-include"));
   }
 
-  /// Describes the service's writable mounts that backups and checkpoints omit.
+  /// Describes the service's writable mounts that checkpoints omit.
   public static List<String> omitted(ServiceSpec spec) {
+    return omitted(spec, _ -> true);
+  }
+
+  private static List<String> omitted(ServiceSpec spec, Predicate<MountSpec> counts) {
     var task = spec.getTaskTemplate();
     var mounts = task.getContainerSpec().getMountsList();
     var names = new ArrayList<String>();
     for (var mount : mounts) {
-      var kind = mount.getReadOnly() ? "" : uncoveredKind(mount, spec);
+      var kind = mount.getReadOnly() || !counts.test(mount) ? "" : uncoveredKind(mount, spec);
       if (!kind.isEmpty()) {
         names.add("%s (%s)".formatted(mount.getTarget(), kind));
       }

@@ -2,6 +2,7 @@ package dev.skein.manager.volume.backup;
 
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.BackupRepositories;
+import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
@@ -58,7 +59,9 @@ public final class BackupCoverage {
     var isUntied =
         spec.getVolumeRoaming() || spec.getMode().hasGlobal() || spec.getMode().hasGlobalJob();
     for (var mount : spec.getTaskTemplate().getContainerSpec().getMountsList()) {
-      if (mount.getType() == MountType.MOUNT_TYPE_BIND && !mount.getReadOnly()) {
+      if (mount.getType() == MountType.MOUNT_TYPE_BIND
+          && !mount.getReadOnly()
+          && !OutsideMount.isIncluded(spec, mount.getTarget())) {
         contents.addWarnings(
             "service %s writes to the path %s of its node, which is in no backup"
                 .formatted(spec.getName(), mount.getSource()));

@@ -21,6 +21,7 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.ForgetSnapshotRequest;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.RestoreVolumeRequest;
 import dev.skein.proto.v1.SaveRepositoryRequest;
@@ -172,12 +173,30 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
         caller,
         () -> {
           var state = readAsAdmin();
-          var node =
-              new VolumeFinder(questions)
-                  .find(state, request.getName(), request.getNode(), "--node");
+          var node = holder(state, request);
           var backup = new Backup(request, node.getId(), ids.next(), clock.instant());
           return VolumeJobViews.begun(state, mutations.commit(backup).admitted()).build();
         });
+  }
+
+  /// No node lists the name under which a bind is backed up.
+  private Node holder(ClusterState state, BackupVolumeRequest request)
+      throws Rejection, InterruptedException {
+    for (var id : VolumeBackupStates.nodesWithOutside(state, state.services().values().stream())) {
+      var node = state.node(id);
+      var outside = group(state, id, request.getName()).outside(state);
+      if (node != null && !outside.getOrDefault(request.getName(), "").isEmpty()) {
+        return node;
+      }
+    }
+    return new VolumeFinder(questions).find(state, request.getName(), request.getNode(), "--node");
+  }
+
+  private static VolumeGroup group(ClusterState state, String nodeId, String name) {
+    return VolumeGroup.ofBackups(state, nodeId).stream()
+        .filter(group -> group.volumes().contains(name))
+        .findFirst()
+        .orElseGet(() -> VolumeGroup.of(state, nodeId, name));
   }
 
   /// What the request leaves unset comes from the service that backs the volume up.
@@ -185,7 +204,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
       implements Mutation.WithRules {
     @Override
     public AdmissionResult decide(ClusterState state) throws Rejection {
-      var group = VolumeGroup.of(state, nodeId, request.getName());
+      var group = group(state, nodeId, request.getName());
       var spec =
           Objects.requireNonNullElse(
                   VolumeBackupStates.backupService(state, group), Service.getDefaultInstance())

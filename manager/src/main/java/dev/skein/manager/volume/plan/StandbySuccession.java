@@ -83,7 +83,7 @@ public final class StandbySuccession {
     }
     var isRestore = job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE;
     var instant = base.hasRound() ? base.getRound().getInstant() : job.getPhaseSince();
-    return StandbyTargets.standby(next.getId(), group, next.getNodeId(), settings, now)
+    return StandbyTargets.standby(state, next.getId(), group, next.getNodeId(), settings, now)
         .setBaseId(base.getId())
         .setPredates(isRestore ? job.getId() : base.hasRound() ? base.getPredates() : "")
         .setRound(StandbyRound.newBuilder().setNumber(1).setInstant(instant))

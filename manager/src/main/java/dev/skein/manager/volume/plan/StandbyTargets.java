@@ -52,7 +52,7 @@ public final class StandbyTargets {
 
   /// Returns a new standby of the group.
   static VolumeJob.Builder standby(
-      String id, VolumeGroup group, String nodeId, StandbyConfig settings, Instant now) {
+      ClusterState state, String id, VolumeGroup group, String nodeId, StandbyConfig settings, Instant now) {
     var standby =
         VolumeJob.newBuilder()
             .setId(id)
@@ -61,6 +61,7 @@ public final class StandbyTargets {
             .setTargetNodeId(nodeId)
             .addAllVolumes(group.volumes())
             .addAllClaims(group.claims())
+            .setDisk(VolumeJobRules.disk(state, group))
             .setStandby(settings);
     return VolumeJobs.entering(standby.build(), VolumeJobPhase.VOLUME_JOB_PHASE_COPYING, now);
   }
@@ -81,7 +82,8 @@ public final class StandbyTargets {
 
   /// Whether the standby's rounds fail or will soon fail for lack of room.
   static boolean isCramped(VolumeJob standby, Node node) {
-    return standby.getMessageCode() == VolumeJobCode.VOLUME_JOB_CODE_NO_ROOM || room(node) == 0;
+    return standby.getMessageCode() == VolumeJobCode.VOLUME_JOB_CODE_NO_ROOM
+        || (room(node) == 0 && standby.getDisk().isEmpty());
   }
 
   /// An older node does not tell its room, and counts as having little.

@@ -33,10 +33,13 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.TreeSet;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Begins the backups of volumes when they are due. The state keeps each replica's latest backup,
 /// so no due time has two backups under any leader, and all missed times together get one backup.
+/// A backup that has failed is tried again.
 public record VolumeBackupPlanner(IdSource ids) implements Planner {
   /// How often a backup that has to wait is checked.
   private static final Duration RETRY = Duration.ofSeconds(2);
@@ -51,7 +54,14 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var wakes = new ArrayList<Wakeup>();
     var names = new HashSet<String>();
-    for (var id : dirty.services()) {
+    var looked = new TreeSet<>(dirty.services());
+    if (dirty.volumeJobs()) {
+      state.objects(Kinds.VOLUME_JOB).values().stream()
+          .filter(VolumeBackupStates::isFailedBySchedule)
+          .flatMap(job -> Stream.ofNullable(state.serviceByName(job.getBackupService())))
+          .forEach(service -> looked.add(service.getId()));
+    }
+    for (var id : looked) {
       var service = state.service(id);
       var cron = service == null ? null : VolumeBackupStates.cron(service);
       var next = cron == null ? null : cron.next(now);
@@ -67,17 +77,26 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
     var rules = new VolumeJobRules(state, now);
     var changes = new ArrayList<Change>();
     var room = room(state);
+    var withOutside =
+        VolumeBackupStates.nodesWithOutside(
+            state, names.stream().flatMap(name -> Stream.ofNullable(state.serviceByName(name))));
     for (var node : state.nodes().values()) {
-      if (node.getVolumeClaimsList().stream().noneMatch(it -> names.contains(it.getService()))) {
+      if (node.getVolumeClaimsList().stream().noneMatch(it -> names.contains(it.getService()))
+          && !withOutside.contains(node.getId())) {
         continue;
       }
-      for (var group : VolumeGroup.allOn(state, node.getId())) {
+      for (var group : VolumeGroup.ofBackups(state, node.getId())) {
         var service = VolumeBackupStates.backupService(state, group);
         var due = service == null ? null : backups.due(service, group);
+        if (service != null && due == null) {
+          due = backups.retryAt(service, group);
+        }
         if (service == null || due == null) {
           continue;
         }
-        if (changes.size() >= room || mustWait(state, node, group, due, now)) {
+        if (now.isBefore(due)) {
+          wakes.add(new Wakeup(new DirtyKey.OfService(service.getId()), due));
+        } else if (changes.size() >= room || mustWait(state, node, group, due, now)) {
           wakes.add(new Wakeup(new DirtyKey.OfService(service.getId()), now.plus(RETRY)));
         } else {
           changes.add(ChangeSets.create(Kinds.VOLUME_JOB, job(state, rules, service, group, now)));
@@ -128,6 +147,7 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
             .setSourceNodeId(group.nodeId())
             .addAllVolumes(group.volumes())
             .addAllClaims(group.claims())
+            .putAllOutside(group.outside(state))
             .setBackup(config.toBuilder().setConsistency(consistency));
     var users = VolumeBackupStates.users(state, group);
     if (needsFormerLimit(state.cluster(), users)) {
@@ -148,7 +168,7 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
           .setVolume(volume)
           .setNode(VolumeJobs.nodeName(state, group.nodeId()))
           .addAllReplicas(VolumeGroup.replicas(claims))
-          .addAllClaims(claims)
+          .addAllClaims(job.containsOutside(volume) ? List.of() : claims)
           .setSwarm(BackupRepositories.swarm(state))
           .setConsistency(consistency);
     }

@@ -6,6 +6,7 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
+import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.volume.StandbySettings;
@@ -98,7 +99,11 @@ public final class VolumeJobReaper implements Planner {
       return List.of();
     }
     if (job.getClaimsCount() > 0) {
-      return subjects(job.getClaimsList()).stream().filter(claimed::contains).toList();
+      var included = job.getClaimsList().stream().filter(it -> OutsideMount.isIncluded(state, it));
+      return Stream.concat(
+              subjects(job.getClaimsList()).stream().filter(claimed::contains),
+              subjects(included.toList()).stream())
+          .toList();
     }
     var nodeId = job.getSourceNodeId();
     return state.node(nodeId) == null

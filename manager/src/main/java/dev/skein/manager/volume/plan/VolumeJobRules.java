@@ -6,6 +6,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
@@ -82,6 +83,9 @@ public final class VolumeJobRules {
     } else {
       draft.clearSpare();
     }
+    if (!draft.getTargetNodeId().isEmpty()) {
+      draft.setDisk(disk(state, group));
+    }
     var isRestore = draft.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE;
     var job =
         draft
@@ -131,6 +135,13 @@ public final class VolumeJobRules {
                     .setPredates(standby.getPredates()));
     move.setByRounds(hasRounds && move.getStandbyId().isEmpty());
     move.setSpare(move.getSpare() && isCurrent && VolumeStandbys.settings(state, group) != null);
+  }
+
+  /// Returns the `disk` of a job that brings the group's volumes to a node.
+  static String disk(ClusterState state, VolumeGroup group) {
+    return FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE
+        ? ""
+        : group.disk(state);
   }
 
   /// Returns a new live migration, to be created in the state. Only this method decides whether a
@@ -270,6 +281,11 @@ public final class VolumeJobRules {
     if (source == null || NodeStates.isDown(source)) {
       return "node %s, which has the volume, %s"
           .formatted(name, source == null ? "was removed" : "is down");
+    }
+    if (job.getOutsideCount() > 0 && FeatureLevels.level(source) < Feature.FEATURE_MEANINGS_VALUE) {
+      return "node %s is too old to back up binds: update skein there".formatted(name);
+    } else if (job.getOutsideCount() > 0 && VolumeJobs.stopsTasks(job)) {
+      return VolumeBackupRules.NO_STOP_WITH_INCLUDE;
     }
     // A source that only gives up its copy runs no program.
     var isPassive =

@@ -207,7 +207,7 @@ public final class VolumeStandbyPlanner implements Planner {
       if (target != null) {
         targets.count(target.getId());
         plan.create(
-            StandbyTargets.standby(ids.next(), group, target.getId(), settings, now).build());
+            StandbyTargets.standby(state, ids.next(), group, target.getId(), settings, now).build());
       }
     }
 

@@ -11,10 +11,13 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
+import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.RepositoryHealth;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.VolumeJob;
@@ -46,6 +49,7 @@ public record VolumeProblems(ClusterState state, Instant now) {
     return Stream.of(
             byService(volumes.stream().filter(it -> it.health().isBad()), finder::failed),
             byService(volumes.stream().filter(finder::isUnprotected), finder::missing),
+            finder.missingOutside(volumes),
             finder.repositories(),
             finder.stuck())
         .flatMap(problems -> problems)
@@ -116,20 +120,66 @@ public record VolumeProblems(ClusterState state, Instant now) {
   }
 
   private Problem.Builder missing(String service, List<VolumeBackupStates.Status> volumes) {
-    var cause = "Service %s has data without a backup, in %s.".formatted(service, names(volumes));
+    var outside = uncovered(service);
+    var places =
+        Stream.concat(
+                Stream.of(names(volumes)).filter(_ -> !volumes.isEmpty()),
+                outside.stream().map(OutsideMount::describe))
+            .collect(Collectors.joining(", "));
+    var cause = "Service %s has data without a backup, in %s.".formatted(service, places);
     var repair =
         "%s If the data is only a cache, run \"skein alert mute %s\"."
             .formatted(scheduling(service), Problems.id(PROBLEM_TYPE_BACKUP_MISSING, service));
     return Problems.degraded(PROBLEM_TYPE_BACKUP_MISSING, "service", service, cause, repair);
   }
 
-  private String scheduling(String service) {
-    return "Run %s\"skein service update --backup-schedule @daily %s\"."
+  /// Finds the services that have no such problem for their volumes, but for other mounts.
+  private Stream<Problem> missingOutside(List<VolumeBackupStates.Status> volumes) {
+    var named =
+        volumes.stream().filter(this::isUnprotected).flatMap(it -> it.services().stream()).toList();
+    return state.services().values().stream()
+        .filter(it -> now.isAfter(Times.instant(it.getCreatedAt()).plus(UNPROTECTED_MAX)))
+        .map(service -> service.getSpec().getName())
+        .filter(name -> !uncovered(name).isEmpty() && !named.contains(name))
+        .map(name -> missing(name, List.of()).setService(name).build());
+  }
+
+  /// Returns the binds and volumes with driver options of a running service that no schedule covers.
+  private List<OutsideMount> uncovered(String name) {
+    var service = state.serviceByName(name);
+    if (service == null
+        || service.getSpec().getTaskTemplate().getContainerSpec().getMountsCount() == 0
+        || !Defaults.isReplicated(service.getSpec())
+        || state.tasksOfService(service.getId()).stream().noneMatch(TaskStates::isRunning)) {
+      return List.of();
+    }
+    return OutsideMount.of(service.getSpec()).stream()
+        .filter(mount -> !isCovered(mount))
+        .toList();
+  }
+
+  /// One of the services that share the files is enough.
+  private boolean isCovered(OutsideMount mount) {
+    return state.services().values().stream()
+        .filter(service -> !service.getSpec().getVolumeBackup().getSchedule().isEmpty())
+        .flatMap(service -> OutsideMount.included(service.getSpec()).stream())
+        .anyMatch(other -> other.describe().equals(mount.describe()));
+  }
+
+  private String scheduling(String name) {
+    var service = state.serviceByName(name);
+    var flags = new ArrayList<String>();
+    if (service == null || VolumeBackupStates.cron(service) == null) {
+      flags.add("--backup-schedule @daily");
+    }
+    uncovered(name).forEach(mount -> flags.add("--backup-include-add " + mount.target()));
+    return "Run %s\"skein service update %s %s\"."
         .formatted(
             state.objects(Kinds.REPOSITORY).isEmpty()
                 ? "\"skein volume repository add NAME URL --password-secret SECRET\", then "
                 : "",
-            service);
+            String.join(" ", flags),
+            name);
   }
 
   private Stream<Problem> repositories() {

@@ -92,7 +92,8 @@ final class MoveRules {
       files += volume.getFiles();
     }
     var standby = state.objects(Kinds.VOLUME_JOB).get(job.getStandbyId());
-    if (standby != null && standby.hasRound()) {
+    // The inventory tells only the room in the data root.
+    if ((standby != null && standby.hasRound()) || !job.getDisk().isEmpty()) {
       return bytes;
     }
     var coming =

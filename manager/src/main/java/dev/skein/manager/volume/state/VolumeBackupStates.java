@@ -21,7 +21,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -38,6 +40,9 @@ public final class VolumeBackupStates {
 
   /// How long a failed manual backup is reported, if no service has a setting for the volume.
   private static final Duration FAILURE_BY_HAND = Duration.ofDays(1);
+
+  private static final List<Duration> RETRY_PAUSES =
+      List.of(Duration.ofMinutes(2), Duration.ofMinutes(10), Duration.ofHours(1), Duration.ofHours(4));
 
   /// The health of a volume's backups.
   public enum Health {
@@ -94,17 +99,27 @@ public final class VolumeBackupStates {
   /// The volumes of all present replicas, also on nodes that are down or removed.
   public List<Status> all() {
     var all = new ArrayList<Status>();
+    var withOutside = nodesWithOutside(state, state.services().values().stream());
     for (var node : VolumeClaimHolders.of(state)) {
-      if (node.getVolumeClaimsCount() == 0) {
+      if (node.getVolumeClaimsCount() == 0 && !withOutside.contains(node.getId())) {
         continue;
       }
-      for (var group : VolumeGroup.allOn(state, node.getId())) {
+      for (var group : VolumeGroup.ofBackups(state, node.getId())) {
         if (group.obstacle(VolumeGroup.Need.READ) == null && !users(state, group).isEmpty()) {
           group.volumes().forEach(volume -> all.add(of(group, volume)));
         }
       }
     }
     return all;
+  }
+
+  /// Returns the nodes on which these services have data that no claim shows, and back it up.
+  public static Set<String> nodesWithOutside(ClusterState state, Stream<Service> services) {
+    return services
+        .filter(service -> service.getSpec().getVolumeBackup().getIncludeCount() > 0)
+        .flatMap(service -> state.tasksOfService(service.getId()).stream())
+        .map(Task::getNodeId)
+        .collect(Collectors.toSet());
   }
 
   /// Returns the status of one volume of a group, which need not have replicas.
@@ -179,6 +194,39 @@ public final class VolumeBackupStates {
     return due == null || due.isAfter(now) ? null : due;
   }
 
+  /// Returns when the group's latest scheduled backup, which has failed, is tried again; null if it
+  /// is not. Each try may freeze the tasks, so the pauses grow, and the tries end.
+  public @Nullable Instant retryAt(Service service, VolumeGroup group) {
+    var newestFirst =
+        history(group.nodeId(), group.volumes(), group.claims()).stream()
+            .distinct()
+            .sorted(VolumeJobs.BY_AGE.reversed())
+            .toList();
+    var cron = cron(service);
+    if (cron == null || newestFirst.isEmpty()) {
+      return null;
+    }
+    var last = newestFirst.getFirst();
+    var lastAt = Times.instant(last.getCreatedAt());
+    // The tries of one scheduled time have no other scheduled time between them.
+    var failures =
+        newestFirst.stream()
+            .takeWhile(VolumeBackupStates::isFailedBySchedule)
+            .map(job -> cron.next(Times.instant(job.getCreatedAt())))
+            .filter(next -> next == null || next.isAfter(lastAt))
+            .count();
+    return failures == 0 || failures > RETRY_PAUSES.size()
+        ? null
+        : Times.instant(last.getPhaseSince()).plus(RETRY_PAUSES.get((int) failures - 1));
+  }
+
+  public static boolean isFailedBySchedule(VolumeJob job) {
+    return job.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP
+        && job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED
+        && !job.getOrigin().isEmpty()
+        && !VolumeJobs.isCancelled(job);
+  }
+
   /// Times before the schedule was set, or before the replica existed, are not due.
   private Instant since(Service service, VolumeGroup group, @Nullable VolumeJob job) {
     var begun =
@@ -242,7 +290,9 @@ public final class VolumeBackupStates {
   /// Claims outlive their services, their mounts and their slots.
   private static Stream<Task> tasksOf(ClusterState state, VolumeClaim claim) {
     var service = state.serviceByName(claim.getService());
-    return service == null || !VolumeLocator.mounts(service, claim.getVolume())
+    return service == null
+            || !(VolumeLocator.mounts(service, claim.getVolume())
+                || OutsideMount.isIncluded(state, claim))
         ? Stream.empty()
         : claim.getSlotsList().stream()
             .flatMap(slot -> state.tasksOfSlot(service.getId(), slot).stream());

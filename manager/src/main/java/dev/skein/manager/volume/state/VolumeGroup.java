@@ -4,6 +4,7 @@ import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
@@ -14,6 +15,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.SpecRevisions;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
@@ -57,7 +59,16 @@ public record VolumeGroup(
 
   /// All groups of a member or a removed node, except for the volumes that no replica uses.
   public static List<VolumeGroup> allOn(ClusterState state, String nodeId) {
-    var uses = new Uses(state, nodeId);
+    return all(new Uses(state, nodeId, false));
+  }
+
+  /// Returns a node's groups as backups see them: with each [OutsideMount] that is included, and
+  /// without the other volumes that have driver options.
+  public static List<VolumeGroup> ofBackups(ClusterState state, String nodeId) {
+    return all(new Uses(state, nodeId, true));
+  }
+
+  private static List<VolumeGroup> all(Uses uses) {
     var groups = new ArrayList<VolumeGroup>();
     while (!uses.byVolume.isEmpty()) {
       groups.add(uses.take(List.of(uses.byVolume.firstKey())));
@@ -72,7 +83,7 @@ public record VolumeGroup(
 
   /// Returns the groups of several volumes, merged into one group.
   public static VolumeGroup of(ClusterState state, String nodeId, List<String> volumes) {
-    return new Uses(state, nodeId).take(volumes);
+    return new Uses(state, nodeId, false).take(volumes);
   }
 
   /// The group of a task's volumes on its node. It has no volumes if the task has none.
@@ -148,6 +159,38 @@ public record VolumeGroup(
         .orElse(null);
   }
 
+  /// Returns the second disk that the services name for the volumes, or "".
+  public String disk(ClusterState state) {
+    return claims.stream()
+        .flatMap(
+            claim ->
+                serviceOf(state, claim)
+                    .getSpec()
+                    .getTaskTemplate()
+                    .getContainerSpec()
+                    .getMountsList()
+                    .stream()
+                    .filter(mount -> mount.getSource().equals(claim.getVolume())))
+        .map(mount -> Mounts.disk(mount.getVolumeOptions().getLabelsMap()))
+        .max(Comparator.naturalOrder())
+        .orElse("");
+  }
+
+  /// Returns the path, or "", of each of a backup's volumes that is an [OutsideMount].
+  public Map<String, String> outside(ClusterState state) {
+    var found = new TreeMap<String, String>();
+    for (var claim : claims) {
+      var service = serviceOf(state, claim);
+      for (var mount : OutsideMount.included(service.getSpec())) {
+        for (var slot : mount.source().equals(claim.getVolume()) ? claim.getSlotsList() : List.<Integer>of()) {
+          found.put(
+              name(state, nodeId, claim, slot), name(state, nodeId, service, mount.path(), slot));
+        }
+      }
+    }
+    return found;
+  }
+
   /// Returns the names of the claims' replicas, such as `db.1`.
   public static List<String> replicas(List<VolumeClaim> claims) {
     return claims.stream()
@@ -164,7 +207,10 @@ public record VolumeGroup(
     private final TreeMap<String, List<Use>> byVolume = new TreeMap<>();
     private final Map<String, List<String>> volumesByReplica = new HashMap<>();
 
-    Uses(ClusterState state, String nodeId) {
+    private final boolean isForBackups;
+
+    Uses(ClusterState state, String nodeId, boolean isForBackups) {
+      this.isForBackups = isForBackups;
       this.state = state;
       this.nodeId = nodeId;
       var node = VolumeClaimHolders.find(state, nodeId);
@@ -182,6 +228,10 @@ public record VolumeGroup(
         if (service != null && !TaskStates.isTerminal(task.getStatus().getState())) {
           for (var source : sources(service, task, List.of(node))) {
             add(service, source, task.getSlot(), true, task);
+          }
+          if (isForBackups && task.getSlot() > 0 && task.getStatus().hasContainerStatus()) {
+            OutsideMount.included(service.getSpec())
+                .forEach(mount -> add(service, mount.source(), task.getSlot(), true, task));
           }
         }
       }
@@ -209,6 +259,9 @@ public record VolumeGroup(
     /// @param connects false for a volume that the service has had before
     private void add(
         Service service, String source, int slot, boolean connects, @Nullable Task task) {
+      if (isForBackups && hasOptions(service, source) && !isIncluded(service, source)) {
+        return;
+      }
       var name = name(state, nodeId, service, source, slot);
       var replica = service.getSpec().getName() + "." + slot + (connects ? "" : " " + name);
       byVolume
@@ -255,17 +308,25 @@ public record VolumeGroup(
           nodeId, List.copyOf(volumes), claims, List.copyOf(tasks.values()), obstacles);
     }
 
+    private static boolean hasOptions(Service service, String source) {
+      return service.getSpec().getTaskTemplate().getContainerSpec().getMountsList().stream()
+          .filter(mount -> mount.getSource().equals(source))
+          .anyMatch(mount -> mount.getVolumeOptions().getDriverConfig().getOptionsCount() > 0);
+    }
+
+    private static boolean isIncluded(Service service, String source) {
+      return OutsideMount.included(service.getSpec()).stream()
+          .anyMatch(mount -> mount.source().equals(source));
+    }
+
     private void noteObstacles(Use use, String name, Map<Need, String> obstacles) {
       var spec = use.service.getSpec();
       BiConsumer<Need, String> note =
           (need, reason) ->
               obstacles.putIfAbsent(
                   need, "volume %s of service %s %s".formatted(name, spec.getName(), reason));
-      for (var mount : spec.getTaskTemplate().getContainerSpec().getMountsList()) {
-        if (mount.getSource().equals(use.source)
-            && mount.getVolumeOptions().getDriverConfig().getOptionsCount() > 0) {
-          note.accept(Need.READ, "has driver options, so its files are not Skein's to copy");
-        }
+      if (!isForBackups && hasOptions(use.service, use.source)) {
+        note.accept(Need.READ, "has driver options, so its files are not Skein's to copy");
       }
       var paths = VolumeLocator.pathsOf(state, use.service, spec.getTaskTemplate());
       // The path of a lost node is lost too, and must not prevent a restore of the volumes.

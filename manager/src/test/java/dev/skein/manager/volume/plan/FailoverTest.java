@@ -21,14 +21,19 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.node.NodeConditions;
+import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
-import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeAilment;
 import dev.skein.proto.v1.NodeCode;
+import dev.skein.proto.v1.NodePart;
+import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.RebootState;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import java.time.Duration;
@@ -254,7 +259,7 @@ class FailoverTest {
   void eachRefusalNamesItsCause() {
     assertThatThrownBy(this::byHand).hasMessageContaining("skein volume move data --to a");
     world
-        .availability("a", NodeAvailability.NODE_AVAILABILITY_PAUSE)
+        .nodeState("a", NodeState.NODE_STATE_DISCONNECTED)
         .nodeState("z", NODE_STATE_DOWN)
         .work();
     assertThatThrownBy(this::byHand).hasMessageContaining("node a can't take volume data");
@@ -262,5 +267,76 @@ class FailoverTest {
     assertThatThrownBy(this::byHand).hasMessageContaining("no complete copy");
     edit(ServiceSpec.Builder::clearStandby);
     assertThatThrownBy(this::byHand).hasMessageContaining("has no standby");
+  }
+
+  private void disk(String node, NodeAilment... ailments) {
+    world.node(
+        node,
+        it -> {
+          var checks = it.getDescriptionBuilder().getChecksBuilder().clear();
+          for (var ailment : ailments) {
+            checks.addConditions(NodeConditions.of(NodePart.NODE_PART_DISK, ailment, "its disk hangs"));
+          }
+          return it;
+        });
+    world.work();
+  }
+
+  @Test
+  void aReplicaLeavesAnOwnerWhoseDiskHangsAlthoughItsTaskNeverEnds() {
+    disk("z", NodeAilment.NODE_AILMENT_HANGS);
+    world.pass(DELAY);
+    var job = failover();
+    var frozen = world.slot("db", 1).getId();
+    assertThat(job.getCause()).isEqualTo("its disk hangs");
+    world.pass(StandbySettings.LEASE);
+    assertThat(VolumeStandbys.isFenced(world.state(), world.state().task(frozen))).isTrue();
+
+    for (var i = 0; i < 3; i++) {
+      VolumeWorld.report(world, job.getId());
+      world.settle();
+    }
+
+    assertThat(TaskStates.isRunning(world.state().task(frozen))).isTrue();
+    assertThat(world.slot("db", 1).getNodeId()).isEqualTo("a");
+    assertThat(world.slot("db", 1).getDesiredState()).isEqualTo(TaskState.TASK_STATE_RUNNING);
+  }
+
+  @Test
+  void aDiskThatRecoversBeforeTheSwitchKeepsItsReplica() {
+    disk("z", NodeAilment.NODE_AILMENT_HANGS);
+    world.pass(DELAY);
+    var id = failover().getId();
+
+    disk("z");
+
+    assertThat(job(world, id).getPhase()).isEqualTo(VolumeJobPhase.VOLUME_JOB_PHASE_FAILED);
+  }
+
+  @Test
+  void aUserMayGiveUpAnOwnerThatIsUpOnceAMoveDoesNotEnd() throws Rejection {
+    VolumeWorld.begin(world, DrainMovePlanner.draft("", "a").setId("move"), "z", "data");
+
+    var failover = FailoverRules.begin(world.state(), "z", "data", world.now());
+    world.change(ChangeSets.update(Kinds.VOLUME_JOB, failover.abandoned().getFirst()));
+    world.change(ChangeSets.create(Kinds.VOLUME_JOB, failover.job().toBuilder().setId("f").build()));
+
+    reach(world, "f", VOLUME_JOB_PHASE_DONE);
+    assertThat(world.slot("db", 1).getNodeId()).isEqualTo("a");
+  }
+
+  @Test
+  void anOwnerGetsItsTimeAfterAStandstillAlsoIfTheFailoverHasBegun() {
+    lose();
+    var id = failover().getId();
+    world.node(
+        "z",
+        it -> it.setStatus(it.getStatus().toBuilder().setAwaitedSince(Times.timestamp(world.now()))));
+    VolumeWorld.report(world, id);
+
+    world.passWorking(FailoverRules.BOOT_WAIT.minusSeconds(1));
+    assertThat(job(world, id).getPhase()).isEqualTo(VolumeJobPhase.VOLUME_JOB_PHASE_COPYING);
+    world.passWorking(Duration.ofSeconds(1));
+    assertThat(job(world, id).getPhase()).isEqualTo(VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING);
   }
 }

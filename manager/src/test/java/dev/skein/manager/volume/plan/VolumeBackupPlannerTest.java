@@ -28,7 +28,9 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
 import dev.skein.state.Kinds;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -208,5 +210,41 @@ class VolumeBackupPlannerTest {
           .as("the tasks of the former node take no claims back")
           .isEmpty();
     }
+  }
+
+  @Test
+  void aFailedBackupIsTriedAgainAfterGrowingPausesAndThenWaitsForItsSchedule() {
+    var spec = hourly("db", "data");
+    spec.getVolumeBackupBuilder().setSchedule("@daily");
+    world.create(spec).work().pass(Duration.ofDays(1));
+
+    for (var minutes : List.of(2, 10, 60, 240, 0)) {
+      var failed = VolumeJobs.failed(jobs().getLast(), "no answer", world.now());
+      world.change(ChangeSets.update(Kinds.VOLUME_JOB, failed));
+      world.pass(ofMinutes(minutes == 0 ? 600 : minutes).minusSeconds(1));
+      assertThat(VolumeJobs.unfinished(world.state())).isEmpty();
+      world.pass(Duration.ofSeconds(1));
+      assertThat(VolumeJobs.unfinished(world.state())).hasSize(minutes == 0 ? 0 : 1);
+    }
+  }
+
+  @Test
+  void aScheduleCoversTheMountsThatItIncludesAndTheOtherVolumesInOneJob() {
+    var spec = hourly("db", "data", "share", "left");
+    var container = spec.getTaskTemplateBuilder().getContainerSpecBuilder();
+    for (var i : List.of(1, 2)) {
+      container.getMountsBuilder(i).getVolumeOptionsBuilder().getDriverConfigBuilder()
+          .putAllOptions(Map.of("type", i == 1 ? "nfs" : "ext4", "device", i == 1 ? "nas:/x" : "/dev/sdb"));
+    }
+    container.addMountsBuilder().setSource("/srv/pg").setTarget("/var/lib/pg");
+    spec.getVolumeBackupBuilder().addInclude("/share").addInclude("/var/lib/pg/");
+
+    world.create(spec).work().pass(ofMinutes(60));
+
+    assertThat(jobs().getFirst().getVolumesList()).containsExactly("data", "db.1-var-lib-pg", "share");
+    assertThat(jobs().getFirst().getOutsideMap())
+        .isEqualTo(Map.of("share", "", "db.1-var-lib-pg", "/srv/pg"));
+    finish();
+    assertThat(attention()).isEmpty();
   }
 }

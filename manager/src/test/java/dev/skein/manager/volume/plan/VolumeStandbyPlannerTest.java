@@ -23,8 +23,12 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.node.NodeConditions;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.ManagerStatus;
+import dev.skein.proto.v1.NodeAilment;
 import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodePart;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StandbyConfig;
@@ -206,14 +210,20 @@ class VolumeStandbyPlannerTest {
   }
 
   @Test
-  void aRestoreEndsTheStandbyOfTheDataThatItReplaces() throws Rejection {
+  void afterARestoreOnlyAUserTakesTheStandbyUntilItsNextRound() throws Rejection {
     var old = standby().getId();
     VolumeWorld.begin(world, draft("restore", VOLUME_JOB_TYPE_RESTORE, "z"), "z", "data");
     assertThat(standby().getId()).isEqualTo(old);
     reach(world, "restore", VOLUME_JOB_PHASE_SWITCHING);
-    assertThat(standbys()).isEmpty();
     reach(world, "restore", VOLUME_JOB_PHASE_DONE);
-    assertThat(standby().hasRound()).isFalse();
+    assertThat(standbys()).containsExactly("z>a");
+    assertThat(standby().getBaseId()).isEqualTo(old);
+
+    world.nodeState("z", NODE_STATE_DOWN).passWorking(Duration.ofMinutes(1));
+    assertThat(FailoverRules.whyNotAutomatic(world.state(), "z", "data", world.now()))
+        .isEqualTo(StandbySuccession.OUTDATED);
+    assertThat(FailoverRules.begin(world.state(), "z", "data", world.now()).job().getBaseId())
+        .isEqualTo(old);
   }
 
   @Test
@@ -233,7 +243,7 @@ class VolumeStandbyPlannerTest {
 
     world.nodeState("a", NODE_STATE_READY);
     VolumeWorld.report(world, "move");
-    assertThat(standbys()).containsExactly("a>b");
+    assertThat(standbys()).containsExactly("a>z");
   }
 
   @Test
@@ -262,7 +272,78 @@ class VolumeStandbyPlannerTest {
 
     reach(world, move.getId(), VOLUME_JOB_PHASE_DONE);
     assertThat(world.running("db")).map(Task::getNodeId).containsExactly("a");
+    assertThat(standbys()).containsExactly("a>z");
+    assertThat(standby().getBaseId()).isEqualTo(move.getId());
+    assertThat(standby().hasRound()).isTrue();
+  }
+
+  @Test
+  void aReplicaFailsOverToADrainedNodeAndLeavesItWhenItHasAStandbyElsewhere() {
+    world.drain("z").work();
+    var move = VolumeJobs.unfinished(world.state()).getFirst().getId();
+    reach(world, move, VOLUME_JOB_PHASE_DONE);
+
+    world.nodeState("a", NODE_STATE_DOWN).passWorking(Duration.ofSeconds(3));
+    reach(world, VolumeJobs.unfinished(world.state()).getFirst().getId(), VOLUME_JOB_PHASE_DONE);
+    world.passWorking(Duration.ofDays(2));
+    assertThat(world.running("db")).filteredOn(TaskStates::wantsToRun).map(Task::getNodeId).containsExactly("z");
+
+    completeRounds(world);
+    assertThat(VolumeJobs.unfinished(world.state()).getFirst().getTargetNodeId()).isEqualTo("b");
+  }
+
+  @Test
+  void aMoveElsewhereLeavesTheStandbyWithItsRound() throws Rejection {
+    var before = standby();
+    VolumeWorld.begin(world, DrainMovePlanner.draft("", "b").setId("move"), "z", "data");
+
+    reach(world, "move", VOLUME_JOB_PHASE_DONE);
+
+    assertThat(standbys()).containsExactly("b>a");
+    assertThat(standby().getRound().getInstant()).isEqualTo(before.getRound().getInstant());
+  }
+
+  private void room(String node, long bytes) {
+    world.node(node, it -> it.setDescription(it.getDescription().toBuilder().setVolumeRoom(bytes)));
+  }
+
+  @Test
+  void aStandbyWithoutRoomMovesOnlyToANodeWithMore() {
+    room("b", 0);
+    room("a", 0);
+    assertThat(standbys()).containsExactly("z>a");
+
+    room("b", 1 << 30);
+    assertThat(standbys()).containsExactly("z>a", "z>b");
+    completeRounds(world);
+    assertThat(standbys()).containsExactly("z>b");
+  }
+
+  private void fillDisk(String node) {
+    var full = NodeConditions.of(NodePart.NODE_PART_DISK, NodeAilment.NODE_AILMENT_FULL, "full");
+    world.node(
+        node,
+        it -> {
+          it.getDescriptionBuilder().getChecksBuilder().clear().addConditions(full);
+          return it;
+        });
+    world.work();
+  }
+
+  @Test
+  void aReplicaLeavesOneFullDiskButDoesNotTourTheOthers() {
+    fillDisk("z");
+    var move = VolumeJobs.unfinished(world.state()).getFirst();
+    assertThat(move.getTargetNodeId()).isEqualTo("a");
+    reach(world, move.getId(), VOLUME_JOB_PHASE_DONE);
+    VolumeWorld.report(world, move.getId());
+    completeRounds(world);
     assertThat(standbys()).containsExactly("a>b");
+
+    VolumeWorld.join(world, "c");
+    fillDisk("a");
+
+    assertThat(VolumeJobs.unfinished(world.state())).isEmpty();
   }
 
   @Test

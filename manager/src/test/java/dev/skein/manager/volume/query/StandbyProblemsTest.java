@@ -21,6 +21,7 @@ import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
+import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Problem;
@@ -187,7 +188,9 @@ class StandbyProblemsTest {
     addStandbyNode();
     completeRound();
     world.drain("b");
-    assertThat(behind()).singleElement().asString().contains("paused or drained");
+    assertThat(behind()).isEmpty();
+    world.nodeState("b", NodeState.NODE_STATE_DISCONNECTED);
+    assertThat(behind()).singleElement().asString().contains("not ready");
     lose("b");
     assertThat(behind()).singleElement().asString().endsWith("node b is down.");
   }
@@ -243,5 +246,17 @@ class StandbyProblemsTest {
             "skein cp --old volume:9b36e0ac5974:/.");
     world.elapse(ofMinutes(1));
     assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).isEmpty();
+  }
+
+  @Test
+  void aStandbyOnAManagerThatTheQuorumNeedsIsARisk() {
+    addStandbyNode();
+    completeRound();
+    assertThat(problems(ProblemType.PROBLEM_TYPE_FREEZE_RISK)).isEmpty();
+
+    world.node("b", node -> node.setManagerStatus(ManagerStatus.newBuilder().setRaftId("b")));
+
+    assertThat(problems(ProblemType.PROBLEM_TYPE_FREEZE_RISK).getFirst().getText())
+        .contains("If node b fails", "witness");
   }
 }

@@ -24,10 +24,12 @@ import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UserRole;
+import dev.skein.proto.v1.VolumeBackupConfig;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -234,5 +236,25 @@ class VolumeProblemsTest {
     world.elapse(ofMinutes(11));
     assertThat(stuck().getFirst())
         .contains("have been stopped since", "skein volume cancel " + job.getId());
+  }
+
+  @Test
+  void aPathWithoutABackupIsNamedUntilAScheduleIncludesIt() {
+    addRepository();
+    var spec = World.replicated("db", 1);
+    var container = spec.getTaskTemplateBuilder().getContainerSpecBuilder();
+    container.addMountsBuilder().setSource("/srv/pg").setTarget("/data");
+    container.addMountsBuilder().setSource("/var/run/docker.sock").setTarget("/docker.sock");
+    world.create(spec).work().pass(Duration.ofMinutes(61));
+
+    assertThat(texts(ProblemType.PROBLEM_TYPE_BACKUP_MISSING))
+        .singleElement()
+        .asString()
+        .contains("in the path /srv/pg.", "--backup-schedule @daily --backup-include-add /data db");
+
+    world.update(
+        "db",
+        it -> it.setVolumeBackup(VolumeBackupConfig.newBuilder().setSchedule("@daily").addInclude("/data")));
+    assertThat(texts(ProblemType.PROBLEM_TYPE_BACKUP_MISSING)).isEmpty();
   }
 }

@@ -63,7 +63,7 @@ public record NodeCheckpoints(
 
   private long takeAnew(VolumeJob job, Consumer<VolumeProgress> progress)
       throws IOException, InterruptedException {
-    var volumes = store.directory();
+    var volumes = store.roots().of(job.getVolumesList());
     if (!DiskSpace.keepsReserve(Files.getFileStore(volumes), 0)) {
       throw new IOException(LocalRound.NO_ROOM);
     }
@@ -126,7 +126,7 @@ public record NodeCheckpoints(
     Mounts.checkName(question.getName());
     store.requireFreeName(question.getName());
     try (var kept = store.checkpoints().open(question.getId());
-        var scratch = store.checkpoints().scratch()) {
+        var scratch = store.checkpoints().scratch(question.getId())) {
       copy(kept, List.of(question.getVolume()), scratch.directory(), _ -> {});
       var data = scratch.directory().resolve(question.getVolume()).resolve(DATA);
       store.createWith(question.getName(), data);

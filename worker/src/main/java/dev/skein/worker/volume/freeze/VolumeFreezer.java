@@ -2,6 +2,7 @@ package dev.skein.worker.volume.freeze;
 
 import dev.skein.common.time.GoDuration;
 import dev.skein.host.cgroup.Freezer;
+import dev.skein.model.volume.NodePaths;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.worker.runtime.RunningTask;
@@ -17,6 +18,7 @@ import java.time.InstantSource;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -135,13 +137,24 @@ public record VolumeFreezer(
       var users = containers.volumes().directory().resolve(name).resolve("users");
       starts.put("/" + name, Files.exists(users) ? Files.getLastModifiedTime(users) : "");
       starts.put("cp/" + name, containers.volumes().guard().copyMark(name));
-      for (var id : containers.volumes().users(name)) {
+      for (var id : users(name)) {
         // A container has processes a moment before the runtime lists it.
         var started = find(id).map(RunningTask::startedAt);
         starts.put(id, List.of(started, containers.access().processes(id).isEmpty()));
       }
     }
     return starts;
+  }
+
+  /// Returns the containers and VMs that have a volume, or that may write to a path of a backup.
+  private List<String> users(String name) throws IOException {
+    var path = job.getOutsideOrDefault(name, "");
+    return path.isEmpty()
+        ? containers.volumes().users(name)
+        : containers.access().all().stream()
+            .filter(run -> NodePaths.writesTo(Objects.requireNonNull(run.spec().container()).spec(), path))
+            .map(RunningTask::id)
+            .toList();
   }
 
   /// A VM's guest runs only once its runtime lists it.
@@ -153,7 +166,7 @@ public record VolumeFreezer(
   public List<RunningTask> running() throws IOException {
     var running = new HashMap<String, RunningTask>();
     for (var name : job.getVolumesList()) {
-      for (var id : containers.volumes().users(name)) {
+      for (var id : users(name)) {
         var container = find(id).filter(found -> !found.exit().isDone());
         if (container.isPresent()) {
           running.put(id, container.get());

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /// [StandbySettings#standbyId]. Each call can be repeated. Thread-safe for different standbys.
 record StandbyCopies(VolumeStaging staging) {
   private Path directory(VolumeJob job) throws IOException {
-    return staging.standbys().directory(StandbySettings.standbyId(job));
+    return staging.standbys().directory(job);
   }
 
   private StandbyCopy copy(VolumeJob job) throws IOException {
@@ -62,7 +62,7 @@ record StandbyCopies(VolumeStaging staging) {
   }
 
   void shelve(VolumeJob standby) throws IOException {
-    if (apply(standby) != null) {
+    if (staging.standbys().has(standby) && apply(standby) != null) {
       staging.standbys().retire(standby, copy(standby).volumes());
     }
     staging.standbys().delete(standby.getId());

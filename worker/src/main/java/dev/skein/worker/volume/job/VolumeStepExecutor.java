@@ -92,7 +92,7 @@ final class VolumeStepExecutor {
   }
 
   private int serve(VolumeOrder order) throws IOException, InterruptedException {
-    var volumes = parts.staging().store().directory();
+    var volumes = parts.staging().volumes(order.getJob());
     var copier =
         StandbySettings.standbyId(order.getJob()).isEmpty() ? parts.copier() : parts.rounds();
     var serving =

@@ -174,7 +174,7 @@ final class BackupPasses {
 
   /// Writes the file system's dirty pages, so that the next write to any changes its file's times.
   void sync() throws IOException {
-    FileTree.syncFileSystem(directory);
+    FileTree.syncFileSystem(directory.resolve("_data"));
   }
 
   /// Makes a snapshot of the volume that is the parent of the next one.

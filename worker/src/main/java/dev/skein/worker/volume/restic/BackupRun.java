@@ -9,6 +9,7 @@ import dev.skein.worker.volume.Frozen;
 import dev.skein.worker.volume.ProgressWatch;
 import dev.skein.worker.volume.copy.LocalVolumeCopy;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
+import dev.skein.worker.volume.store.OutsideFiles;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -34,7 +35,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
   private static final Logger LOG = LoggerFactory.getLogger(BackupRun.class);
 
   /// Chooses each volume's parent snapshot.
-  List<BackupPasses> begin(Path volumes) throws IOException, InterruptedException {
+  List<BackupPasses> begin(Path volumes, OutsideFiles outside) throws IOException, InterruptedException {
     var known = list();
     var passes = new ArrayList<BackupPasses>();
     for (var wanted : job.getSnapshotsList()) {
@@ -42,7 +43,7 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
       var copy =
           new LocalVolumeCopy(
               volumes.resolve(".staging").resolve(job.getId()).resolve(".backup-" + passes.size()));
-      passes.add(new BackupPasses(wanted, volumes.resolve(wanted.getVolume()), copy, known));
+      passes.add(new BackupPasses(wanted, outside.directory(wanted.getVolume()), copy, known));
     }
     return passes;
   }

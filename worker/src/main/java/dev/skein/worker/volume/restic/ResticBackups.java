@@ -18,6 +18,7 @@ import dev.skein.worker.volume.ProgressWatch;
 import dev.skein.worker.volume.copy.LocalVolumeCopy;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.BackupEngine;
+import dev.skein.worker.volume.store.OutsideFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -45,7 +46,7 @@ public final class ResticBackups implements BackupEngine {
   /// Wildcards, and the characters that a daemon without a locale can't pass to a program.
   private static final String SPECIAL = "(?:[^ -~]|[\\\\*?\\[])";
 
-  private static final int CHECKS_MAX = 3;
+  private static final int UNLOCKED_TRIES = 3;
 
   private final ContainerRuntime containers;
   private final VmRuntime vms;
@@ -94,10 +95,11 @@ public final class ResticBackups implements BackupEngine {
     if (job.getUploading() && copiedAt == null) {
       throw new IOException("the daemon has restarted during the upload");
     }
-    try (var restic = new Restic(cache, clock, progress)) {
+    try (var restic = new Restic(cache, clock, progress);
+        var outside = new OutsideFiles(containers.volumes(), job)) {
       var id = restic.open(order.getRepository(), true);
       var run = new BackupRun(restic, job, clock);
-      var passes = earlier == null ? run.begin(volumes) : earlier.passes;
+      var passes = earlier == null ? run.begin(volumes, outside) : earlier.passes;
       var users = new BackupTasks(containers, vms, job, clock);
       var report =
           copiedAt != null
@@ -268,9 +270,13 @@ public final class ResticBackups implements BackupEngine {
           room.tick(written);
           restic.say(activity, Math.min(written, size), size);
         };
-    restic.patiently(
-        BackupRun.LOCK_PATIENCE,
-        () -> restic.run(target, arguments, output -> output.lines().count(), watch));
+    try {
+      restic.run(target, arguments, output -> output.lines().count(), watch);
+    } catch (ResticProcess.Locked _) {
+      // The lock's node may be the one whose loss this restore mends. The files are verified.
+      arguments.add(1, "--no-lock");
+      unlocked(() -> restic.run(target, arguments, output -> output.lines().count(), watch));
+    }
     if (!Files.isDirectory(target.resolve("_data"), LinkOption.NOFOLLOW_LINKS)) {
       throw new IOException("snapshot " + id + " holds no volume");
     }
@@ -282,18 +288,24 @@ public final class ResticBackups implements BackupEngine {
       restic.open(repository, false);
       // restic refuses to read a part of no data.
       var isEmpty = restic.text(List.of("list", "index", "--no-lock")).isBlank();
-      for (var tries = 1; ; tries++) {
-        try {
-          restic.text(
-              isEmpty
-                  ? List.of("check", "--no-lock")
-                  : List.of("check", "--no-lock", "--read-data-subset=1G"));
-          return;
-        } catch (IOException e) {
-          // Without a lock, a retention may remove files meanwhile. Real losses stay missing.
-          if (tries == CHECKS_MAX || !MISSING.matcher(String.valueOf(e.getMessage())).find()) {
-            throw e;
-          }
+      unlocked(
+          () ->
+              restic.text(
+                  isEmpty
+                      ? List.of("check", "--no-lock")
+                      : List.of("check", "--no-lock", "--read-data-subset=1G")));
+    }
+  }
+
+  /// Without a lock, a retention may remove files meanwhile. Real losses stay missing.
+  private static void unlocked(Restic.Attempt reading) throws IOException, InterruptedException {
+    for (var tries = 1; ; tries++) {
+      try {
+        reading.run();
+        return;
+      } catch (IOException e) {
+        if (tries == UNLOCKED_TRIES || !MISSING.matcher(String.valueOf(e.getMessage())).find()) {
+          throw e;
         }
       }
     }

@@ -166,10 +166,10 @@ final class RoundServer {
       // only a standby that has had a round.
       leases.hold(turn.order);
     }
-    var spool = staging.standbys().spool(StandbySettings.roundsId(job));
+    var spool = staging.standbys().spool(job);
     var sender =
         new RoundSender(
-            staging.store().directory(), job.getVolumesList(), spool, transfers::wallTime);
+            staging.volumes(job), job.getVolumesList(), spool, transfers::wallTime);
     if (isAtRest(job)) {
       sender.serveSealed(in, out);
     } else if (job.getByRounds() && request.getLive()) {

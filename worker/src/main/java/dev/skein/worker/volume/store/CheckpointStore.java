@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Predicate;
@@ -24,7 +25,7 @@ public final class CheckpointStore {
   static final int PER_VOLUME_MAX = 32;
   static final int PER_NODE_MAX = 1000;
 
-  private final Path area;
+  private final VolumeRoots roots;
   private final DurableChanges disk = new DurableChanges();
   private final InactiveCopies spares;
   private final Runnable changed;
@@ -35,7 +36,7 @@ public final class CheckpointStore {
 
   /// @param changed describes the node anew, and wakes the sweeper
   CheckpointStore(Path root, Runnable changed) {
-    area = root.resolve(AREA);
+    roots = new VolumeRoots(root);
     spares = new InactiveCopies(root, disk);
     this.changed = changed;
   }
@@ -48,7 +49,7 @@ public final class CheckpointStore {
 
   /// Returns whether the node has this checkpoint, or a job has begun to take it.
   public boolean has(String id) {
-    return Mounts.isName(id) && Files.exists(area.resolve(id));
+    return Mounts.isName(id) && Files.exists(directory(id));
   }
 
   /// Returns the checkpoint with this id, if it is complete.
@@ -63,11 +64,11 @@ public final class CheckpointStore {
   }
 
   public List<VolumeCheckpoint> list() throws IOException {
-    return VolumeStore.entries(area).stream().flatMap(id -> find(id).stream()).toList();
+    return ids().stream().flatMap(id -> find(id).stream()).toList();
   }
 
   private Path description(String id) {
-    return area.resolve(id).resolve(InactiveCopies.KEPT);
+    return directory(id).resolve(InactiveCopies.KEPT);
   }
 
   /// Returns an empty directory for the job's checkpoint. Throws if a limit allows no further one.
@@ -82,15 +83,15 @@ public final class CheckpointStore {
                 .formatted(name, own.size(), all.size(), PER_VOLUME_MAX, PER_NODE_MAX));
       }
     }
-    var directory = area.resolve(job.getId());
-    spares.delete(directory);
+    spares.delete(directory(job.getId()));
+    var directory = roots.of(job.getVolumesList()).resolve(AREA).resolve(job.getId());
     disk.makeDirectory(directory);
     return directory;
   }
 
   /// Writes a begun checkpoint to the disk, and lists it.
   public void complete(VolumeCheckpoint checkpoint) throws IOException {
-    disk.syncTree(area.resolve(checkpoint.getId()));
+    disk.syncTree(directory(checkpoint.getId()));
     disk.write(description(checkpoint.getId()), checkpoint.toByteArray());
     changed.run();
   }
@@ -111,15 +112,15 @@ public final class CheckpointStore {
     var gone = "checkpoint %.12s has expired or was discarded".formatted(id);
     var checkpoint = find(id).orElseThrow(() -> new IOException(gone));
     held.add(id);
-    return new Reading(checkpoint, area.resolve(id), () -> endReading(id));
+    return new Reading(checkpoint, directory(id), () -> endReading(id));
   }
 
-  /// Returns an empty directory beside the checkpoints. Once it is closed, or after a crash, it is
+  /// Returns an empty directory beside a checkpoint. Once it is closed, or after a crash, it is
   /// swept as an incomplete checkpoint.
-  public Reading scratch() throws IOException {
+  public Reading scratch(String besideId) throws IOException {
     Path directory;
     synchronized (this) {
-      directory = Files.createTempDirectory(area, "scratch-");
+      directory = Files.createTempDirectory(Objects.requireNonNull(directory(besideId).getParent()), "scratch-");
       held.add(String.valueOf(directory.getFileName()));
     }
     Runnable end = () -> endReading(String.valueOf(directory.getFileName()));
@@ -128,7 +129,15 @@ public final class CheckpointStore {
 
   /// Returns the directory that has `NAME/_data` for each of a checkpoint's volumes.
   Path directory(String id) {
-    return area.resolve(id);
+    return roots.having(AREA + "/" + id).orElse(roots.main()).resolve(AREA).resolve(id);
+  }
+
+  private List<String> ids() throws IOException {
+    var ids = new ArrayList<String>();
+    for (var root : roots.all()) {
+      ids.addAll(VolumeStore.entries(root.resolve(AREA)));
+    }
+    return ids;
   }
 
   private void endReading(String id) {
@@ -150,7 +159,7 @@ public final class CheckpointStore {
       held.add(id);
     }
     try {
-      spares.delete(area.resolve(id));
+      spares.delete(directory(id));
     } finally {
       release(id);
     }
@@ -172,7 +181,7 @@ public final class CheckpointStore {
   /// @return when to call this again; null if no checkpoint will expire
   public @Nullable Instant sweep(Instant now, Predicate<String> gone) throws IOException {
     Instant next = null;
-    for (var id : VolumeStore.entries(area).stream().filter(gone).toList()) {
+    for (var id : ids().stream().filter(gone).toList()) {
       // A checkpoint whose description can't be read stays.
       var end = find(id).map(found -> Times.instant(found.getExpiresAt())).orElse(null);
       if (Files.notExists(description(id)) || (end != null && !now.isBefore(end))) {

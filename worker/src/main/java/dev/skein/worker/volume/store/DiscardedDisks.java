@@ -6,7 +6,6 @@ import dev.skein.host.process.Programs;
 import dev.skein.model.vm.Vms;
 import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.AssignedTask;
-import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.KeptDisk;
 import dev.skein.proto.v1.RetiredVolume;
 import java.io.IOException;
@@ -164,7 +163,7 @@ public final class DiscardedDisks {
       throws IOException {
     var task = AssignedTask.parseFrom(metadata);
     var disks = disksOf(task);
-    if (!task.getFreshDisk() && !disks.isEmpty() && isEmpty(volume)) {
+    if (!task.getFreshDisk() && !disks.isEmpty() && isEmpty(volume) && store.roots().of(volume).equals(store.root())) {
       var base = BaseImageRecord.of(Path.of(disks.getLast().getPath(), DATA));
       if (base != null && base.files().equals(files)) {
         fill(volume, disks.getLast());
@@ -185,8 +184,9 @@ public final class DiscardedDisks {
       throw new IOException("no such retired volume: " + id);
     }
     store.requireFreeName(volume);
-    store.create(CreateVolumeRequest.newBuilder().setName(volume).build());
-    fill(volume, copy.get());
+    store.createWith(volume, Path.of(copy.get().getPath(), DATA));
+    spares.delete(Path.of(copy.get().getPath()));
+    store.disksChanged();
   }
 
   private void fill(String volume, RetiredVolume copy) throws IOException {

@@ -28,11 +28,11 @@ public final class InactiveCopies {
   static final String KEPT = ".kept";
   private static final String DELETED = ".deleted-";
 
-  private final Path root;
+  private final VolumeRoots roots;
   private final DurableChanges disk;
 
-  InactiveCopies(Path root, DurableChanges disk) {
-    this.root = root;
+  InactiveCopies(Path main, DurableChanges disk) {
+    roots = new VolumeRoots(main);
     this.disk = disk;
   }
 
@@ -41,26 +41,39 @@ public final class InactiveCopies {
   /// @param ordered whether the node has an order for the job with this id
   public List<RetiredVolume> list(Predicate<String> ordered) throws IOException {
     var found = new ArrayList<RetiredVolume>();
-    for (var area : List.of(RETIRED, VolumeGuard.STAGING)) {
-      for (var job : VolumeStore.entries(root.resolve(area))) {
-        var directory = root.resolve(area).resolve(job);
-        if (area.equals(RETIRED) || (!ordered.test(job) && Files.exists(directory.resolve(KEPT)))) {
-          for (var name : names(directory)) {
-            found.add(
-                times(directory).toBuilder()
-                    .setId(id(directory.resolve(name)))
-                    .setName(name)
-                    .setPath(directory.resolve(name).toString())
-                    .build());
-          }
+    for (var directory : jobs()) {
+      var job = String.valueOf(directory.getFileName());
+      if (isRetired(directory) || (!ordered.test(job) && Files.exists(directory.resolve(KEPT)))) {
+        for (var name : names(directory)) {
+          found.add(
+              times(directory).toBuilder()
+                  .setId(id(directory.resolve(name)))
+                  .setName(name)
+                  .setPath(directory.resolve(name).toString())
+                  .build());
         }
       }
     }
     return found;
   }
 
+  /// Returns the jobs' directories in all roots.
+  private List<Path> jobs() throws IOException {
+    var found = new ArrayList<Path>();
+    for (var root : roots.all()) {
+      for (var area : List.of(root.resolve(RETIRED), root.resolve(VolumeGuard.STAGING))) {
+        VolumeStore.entries(area).forEach(job -> found.add(area.resolve(job)));
+      }
+    }
+    return found;
+  }
+
+  private static boolean isRetired(Path job) {
+    return Objects.requireNonNull(job.getParent()).endsWith(RETIRED);
+  }
+
   private String id(Path copy) {
-    return OldCopies.id(root.relativize(copy).toString());
+    return OldCopies.id(roots.around(copy).relativize(copy).toString());
   }
 
   static List<String> names(Path directory) throws IOException {
@@ -91,6 +104,7 @@ public final class InactiveCopies {
   ///
   /// @return its `_data`
   Path forFiles(String volume, Instant now, Duration keep) throws IOException {
+    var root = roots.of(volume);
     // The copy is made elsewhere, because a sweep deletes a job without copies.
     var job = Files.createTempDirectory(root.resolve(volume), "seed-");
     Files.createDirectories(job.resolve(volume).resolve("_data"));
@@ -111,7 +125,8 @@ public final class InactiveCopies {
             VolumeGuard.STAGING,
             StandbyDirectories.COPIES,
             StandbyDirectories.SPOOLS,
-            CheckpointStore.AREA)
+            CheckpointStore.AREA,
+            VolumeRoots.DISKS)
         .anyMatch(area -> Files.exists(root.resolve(area)));
   }
 
@@ -141,24 +156,26 @@ public final class InactiveCopies {
   /// @param gone whether it is certain that no order names the job. The copies of others stay
   /// @return when to call this again; null if no copy will expire
   public @Nullable Instant sweep(Instant now, Predicate<String> gone) throws IOException {
-    for (var entry : VolumeStore.entries(root)) {
-      if (entry.startsWith(DELETED)) {
-        disk.erase(root.resolve(entry));
+    for (var root : roots.all()) {
+      for (var entry : VolumeStore.entries(root)) {
+        if (entry.startsWith(DELETED)) {
+          disk.erase(root.resolve(entry));
+        }
       }
     }
     deleteOlderSpares(gone);
     Instant next = null;
-    for (var area : List.of(RETIRED, VolumeGuard.STAGING)) {
-      for (var job : VolumeStore.entries(root.resolve(area)).stream().filter(gone).toList()) {
-        var directory = root.resolve(area).resolve(job);
-        var times = times(directory);
-        var end = times.hasExpiresAt() ? Times.instant(times.getExpiresAt()) : null;
-        var isPartial = !area.equals(RETIRED) && Files.notExists(directory.resolve(KEPT));
-        if (isPartial || names(directory).isEmpty() || (end != null && !now.isBefore(end))) {
-          delete(directory);
-        } else {
-          next = Times.earlier(next, end);
-        }
+    for (var directory : jobs()) {
+      if (!gone.test(String.valueOf(directory.getFileName()))) {
+        continue;
+      }
+      var times = times(directory);
+      var end = times.hasExpiresAt() ? Times.instant(times.getExpiresAt()) : null;
+      var isPartial = !isRetired(directory) && Files.notExists(directory.resolve(KEPT));
+      if (isPartial || names(directory).isEmpty() || (end != null && !now.isBefore(end))) {
+        delete(directory);
+      } else {
+        next = Times.earlier(next, end);
       }
     }
     return next;
@@ -168,7 +185,7 @@ public final class InactiveCopies {
   void delete(Path path) throws IOException {
     if (Files.exists(path)) {
       FileTree.requireNoMount(path);
-      var doomed = root.resolve(DELETED + id(path));
+      var doomed = roots.around(path).resolve(DELETED + id(path));
       disk.erase(doomed);
       disk.rename(path, doomed);
       disk.erase(doomed);

@@ -17,7 +17,12 @@ record ReusableCopies(VolumeStaging staging, DurableChanges disk) implements Bas
 
   @Override
   public boolean take(String name, long createdMillis, Path into) throws IOException {
-    var spare = of(name, createdMillis).filter(RetiredVolume::getSpare).findFirst();
+    var roots = staging.store().roots();
+    var spare =
+        of(name, createdMillis)
+            .filter(RetiredVolume::getSpare)
+            .filter(copy -> roots.around(Path.of(copy.getPath())).equals(roots.around(into)))
+            .findFirst();
     if (spare.isPresent()) {
       disk.makeDirectory(Objects.requireNonNull(into.getParent()));
       disk.rename(Path.of(spare.get().getPath()), into);

@@ -5,6 +5,7 @@ import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.DiskSpace;
 import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.OldCopies;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Volume;
 import dev.skein.proto.v1.VolumeJob;
 import java.io.IOException;
@@ -12,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
@@ -35,23 +37,35 @@ public final class StandbyDirectories {
 
   /// Returns the ids of the standbys that this node holds.
   public List<String> ids() throws IOException {
-    return InactiveCopies.names(store.root().resolve(COPIES));
+    var ids = new ArrayList<String>();
+    for (var root : store.roots().all()) {
+      ids.addAll(InactiveCopies.names(root.resolve(COPIES)));
+    }
+    return ids;
   }
 
-  public Path directory(String standbyId) throws IOException {
-    return below(COPIES, standbyId);
+  /// Returns the directory of the standby that a job is or takes.
+  public Path directory(VolumeJob job) throws IOException {
+    return below(staging.targetRoot(job), COPIES, StandbySettings.standbyId(job));
+  }
+
+  /// Whether the node has a directory for the job's standby.
+  public boolean has(VolumeJob job) throws IOException {
+    store.requireDisk("standby " + StandbySettings.standbyId(job) + " can't go on");
+    return store.roots().having(COPIES + "/" + StandbySettings.standbyId(job)).isPresent();
   }
 
   /// Returns the owner's directory for a job's rounds. From when the disk is full until it has its
   /// reserve again, that is in memory, so that the volumes can still leave.
-  public Path spool(String roundsId) throws IOException {
-    var onDisk = below(SPOOLS, roundsId);
-    var inMemory = memorySpools().resolve(roundsId);
-    var space = DiskSpace.of(store.root());
+  public Path spool(VolumeJob job) throws IOException {
+    var root = staging.volumes(job);
+    var onDisk = below(root, SPOOLS, StandbySettings.roundsId(job));
+    var inMemory = memorySpools().resolve(StandbySettings.roundsId(job));
+    var space = DiskSpace.of(root);
     var isFull = space.bytes().full() || space.inodes().full();
     if (!isFull && !Files.exists(inMemory)) {
       return onDisk;
-    } else if (!isFull && DiskSpace.keepsReserve(Files.getFileStore(store.root()), 0)) {
+    } else if (!isFull && DiskSpace.keepsReserve(Files.getFileStore(root), 0)) {
       disk.erase(inMemory);
       return onDisk;
     } else if (!Files.isWritable(MEMORY)) {
@@ -76,7 +90,7 @@ public final class StandbyDirectories {
   /// @return whether that directory has all of the job's volumes, and they are on the disk
   public boolean inherit(VolumeJob job, Path copies) throws IOException {
     Mounts.checkName(job.getBaseId());
-    var base = store.root().resolve(InactiveCopies.RETIRED).resolve(job.getBaseId());
+    var base = store.roots().around(copies).resolve(InactiveCopies.RETIRED).resolve(job.getBaseId());
     if (hasVolumes(base, job)) {
       disk.erase(copies);
       disk.makeDirectory(Objects.requireNonNull(copies.getParent()));
@@ -99,10 +113,11 @@ public final class StandbyDirectories {
         .allMatch(name -> Files.isDirectory(copies.resolve(name).resolve("_data")));
   }
 
-  private Path below(String area, String standbyId) throws IOException {
+  private Path below(Path root, String area, String standbyId) throws IOException {
     Mounts.checkName(standbyId);
     store.requireDisk("standby " + standbyId + " can't go on");
-    return store.directory().resolve(area).resolve(standbyId);
+    store.directory();
+    return root.resolve(area).resolve(standbyId);
   }
 
   /// Returns when the volume or copy in this directory was created, or 0 if that is unknown.
@@ -133,9 +148,10 @@ public final class StandbyDirectories {
   /// replaces the empty directory that reserves its name, so that the name is never free.
   public void stage(VolumeJob job, Path copies) throws IOException {
     var staged = staging.staging(job);
+    var isComplete = staging.isComplete(job);
     var left =
         job.getVolumesList().stream()
-            .filter(name -> !staging.isComplete(job) || Files.exists(copies.resolve(name)))
+            .filter(name -> !isComplete || Files.exists(copies.resolve(name)))
             .toList();
     staging.sanitize(job.toBuilder().clearVolumes().addAllVolumes(left).build(), copies);
     staging.markComplete(job);
@@ -154,7 +170,7 @@ public final class StandbyDirectories {
       staging.eraseStrayParts(copies.resolve(name));
     }
     staging.markKept(copies, standby.toBuilder().setSpare(true).build());
-    var retired = store.root().resolve(InactiveCopies.RETIRED);
+    var retired = store.roots().around(copies).resolve(InactiveCopies.RETIRED);
     disk.makeDirectory(retired);
     // A restored swarm may order a standby again whose copy was retired.
     var place = retired.resolve(standby.getId());
@@ -166,14 +182,17 @@ public final class StandbyDirectories {
   }
 
   public void delete(String standbyId) throws IOException {
-    staging.spares().delete(directory(standbyId));
+    for (var root : store.roots().all()) {
+      staging.spares().delete(below(root, COPIES, standbyId));
+    }
   }
 
   /// Deletes the spools of the standbys that are `gone`.
   public void sweepSpools(Predicate<String> gone) throws IOException {
-    var spools = store.root().resolve(SPOOLS);
-    for (var id : VolumeStore.entries(spools).stream().filter(gone).toList()) {
-      staging.spares().delete(spools.resolve(id));
+    for (var root : store.roots().all()) {
+      for (var id : VolumeStore.entries(root.resolve(SPOOLS)).stream().filter(gone).toList()) {
+        staging.spares().delete(root.resolve(SPOOLS).resolve(id));
+      }
     }
     if (Files.exists(memorySpools())) {
       var ids = VolumeStore.entries(memorySpools());

@@ -87,7 +87,9 @@ public record VolumeFileAccess(VolumeStore store) {
       }
       if (!writes) {
         return data;
-      } else if (!store.users(name).isEmpty() || !CopyUp.isEmpty(data)) {
+      } else if (!store.users(name).isEmpty()
+          || !CopyUp.isEmpty(data)
+          || !store.roots().of(name).equals(store.root())) {
         store.guard().copying.add(name);
         store.guard().copiesBegun.merge(name, 1L, Long::sum);
         return data;

@@ -144,11 +144,13 @@ public final class VolumeGuard {
       return sealed(name, seal);
     }
     if (!Files.exists(root.resolve(name))) {
-      for (var job : VolumeStore.entries(root.resolve(STAGING))) {
-        var staged = root.resolve(STAGING).resolve(job).resolve(name);
-        if (!job.equals(own) && Files.exists(staged)) {
-          return "the name of volume %s is reserved by job %s, whose copy is in %s on this node"
-              .formatted(name, job, staged);
+      for (var each : new VolumeRoots(root).all()) {
+        for (var job : VolumeStore.entries(each.resolve(STAGING))) {
+          var staged = each.resolve(STAGING).resolve(job).resolve(name);
+          if (!job.equals(own) && Files.exists(staged)) {
+            return "the name of volume %s is reserved by job %s, whose copy is in %s on this node"
+                .formatted(name, job, staged);
+          }
         }
       }
     }

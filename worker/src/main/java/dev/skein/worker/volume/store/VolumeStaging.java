@@ -5,6 +5,7 @@ import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.PathHandle;
 import dev.skein.model.volume.Mounts;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.RetiredVolume;
 import dev.skein.proto.v1.Volume;
 import dev.skein.proto.v1.VolumeJob;
@@ -28,6 +29,7 @@ public final class VolumeStaging {
   private final VolumeStore store;
   private final VolumeGuard guard;
   private final Path root;
+  private final VolumeRoots roots;
   private final Predicate<String> runs;
   private final String bootId;
   private final InstantSource clock;
@@ -54,6 +56,7 @@ public final class VolumeStaging {
     this.disk = disk;
     guard = store.guard();
     root = store.root();
+    roots = store.roots();
     spares = new InactiveCopies(root, disk);
   }
 
@@ -82,7 +85,8 @@ public final class VolumeStaging {
       store.exclusively(
           name,
           () -> {
-            change.make(name, root.resolve(name));
+            roots.dropStaleLink(name);
+            change.make(name, roots.of(name).resolve(name));
             return name;
           });
     }
@@ -97,6 +101,9 @@ public final class VolumeStaging {
     each(
         job,
         (name, volume) -> {
+          if (job.containsOutside(name)) {
+            return;
+          }
           guard.requireOpen(name, job.getId());
           if (guard.copying.contains(name)) {
             throw new IOException(
@@ -128,7 +135,8 @@ public final class VolumeStaging {
   }
 
   public void seal(VolumeJob job) throws IOException {
-    if (job.getSourceLost() && Files.exists(retired(job).resolve(InactiveCopies.KEPT))) {
+    if (job.getSourceLost()
+        && roots.having(InactiveCopies.RETIRED + "/" + job.getId() + "/" + InactiveCopies.KEPT).isPresent()) {
       // The job has sealed all its volumes before. A volume without its seal is a new volume.
       return;
     }
@@ -163,12 +171,30 @@ public final class VolumeStaging {
   }
 
   /// Returns the directory in which the job's target collects the volumes.
-  public Path staging(VolumeJob job) {
-    return root.resolve(VolumeGuard.STAGING).resolve(job.getId());
+  public Path staging(VolumeJob job) throws IOException {
+    return targetRoot(job).resolve(VolumeGuard.STAGING).resolve(job.getId());
   }
 
-  private Path retired(VolumeJob job) {
-    return root.resolve(InactiveCopies.RETIRED).resolve(job.getId());
+  /// Returns the root in which a job or a standby keeps its copies. It stays where it has begun.
+  Path targetRoot(VolumeJob job) throws IOException {
+    var begun =
+        roots.having(
+            VolumeGuard.STAGING + "/" + job.getId(),
+            StandbyDirectories.COPIES + "/" + StandbySettings.roundsId(job),
+            InactiveCopies.RETIRED + "/" + (job.getBaseId().isEmpty() ? "-" : job.getBaseId()));
+    if (begun.isPresent()) {
+      return begun.get();
+    }
+    // A restore of some files moves them into the volume, and a checkpoint lies beside it.
+    return job.getPathsCount() > 0 || !job.getCheckpointId().isEmpty()
+        ? roots.of(job.getVolumesList())
+        : roots.on(job.getDisk());
+  }
+
+  /// Returns the directory that has `NAME/` for each volume that a job reads.
+  public Path volumes(VolumeJob job) throws IOException {
+    store.directory();
+    return roots.of(job.getVolumesList());
   }
 
   /// Makes a staging directory with a directory for each volume. A move keeps what it has copied
@@ -211,7 +237,7 @@ public final class VolumeStaging {
     }
   }
 
-  public boolean isComplete(VolumeJob job) {
+  public boolean isComplete(VolumeJob job) throws IOException {
     return Files.exists(staging(job).resolve(InactiveCopies.KEPT));
   }
 
@@ -280,11 +306,12 @@ public final class VolumeStaging {
               requireUnused(name);
               setAside(job.toBuilder().clearKeepOld().build(), name);
             }
-            if (Files.exists(volume, LinkOption.NOFOLLOW_LINKS)) {
+            if (Files.exists(root.resolve(name), LinkOption.NOFOLLOW_LINKS)) {
               throw new IOException("%s is in the way of volume %s".formatted(volume, name));
             }
             guard.forgetDeparture(name);
-            disk.rename(staged, volume);
+            roots.link(name, targetRoot(job));
+            disk.rename(staged, targetRoot(job).resolve(name));
           } else if (!store.exists(name) || isSealed(name, job)) {
             throw new IOException(
                 "%s is missing: mount its disk, or run \"skein volume create %s\" on this node to end the job without the data"
@@ -299,7 +326,7 @@ public final class VolumeStaging {
     var staged = staging(job).resolve(name);
     if (isSealed(name, job)) {
       var data = root.resolve(name).resolve("_data");
-      var old = markRetired(job).resolve(name).resolve("_data");
+      var old = markRetired(job, name).resolve(name).resolve("_data");
       disk.makeDirectory(old);
       try (var from = PathHandle.open(staged.resolve("_data"));
           var to = PathHandle.open(data);
@@ -339,13 +366,15 @@ public final class VolumeStaging {
   }
 
   private void setAside(VolumeJob job, String name) throws IOException {
-    disk.rename(root.resolve(name), markRetired(job).resolve(name));
+    disk.rename(roots.of(name).resolve(name), markRetired(job, name).resolve(name));
+    roots.dropStaleLink(name);
   }
 
-  /// Makes the directory for the job's old copies, and returns it.
-  private Path markRetired(VolumeJob job) throws IOException {
-    markKept(retired(job), job);
-    return retired(job);
+  /// Makes the directory for the job's old copy of a volume, and returns it.
+  private Path markRetired(VolumeJob job, String name) throws IOException {
+    var retired = roots.of(name).resolve(InactiveCopies.RETIRED).resolve(job.getId());
+    markKept(retired, job);
+    return retired;
   }
 
   /// Marks the copies in a directory as complete, to be kept for as long as the job says.
@@ -362,7 +391,9 @@ public final class VolumeStaging {
   /// Deletes the staging directory or the checkpoint of a job that has failed.
   public void discard(VolumeJob job) throws IOException {
     Mounts.checkName(job.getId());
-    spares.delete(staging(job));
+    for (var each : roots.all()) {
+      spares.delete(each.resolve(VolumeGuard.STAGING).resolve(job.getId()));
+    }
     store.checkpoints().discard(job.getId());
   }
 }

@@ -51,6 +51,7 @@ public final class VolumeStore {
   private static final int DESCRIPTION_BYTES_MAX = 64 << 10;
 
   private final Path root;
+  private final VolumeRoots roots;
   private final InstantSource clock;
   private final SecureRandom random = new SecureRandom();
   private final KeyedLock busy = new KeyedLock();
@@ -70,9 +71,14 @@ public final class VolumeStore {
   public VolumeStore(Path root, InstantSource clock) {
     this.root = root;
     this.clock = clock;
+    roots = new VolumeRoots(root);
     guard = new VolumeGuard(root);
     disks = new DiscardedDisks(this, clock);
     checkpoints = new CheckpointStore(root, this::disksChanged);
+  }
+
+  public VolumeRoots roots() {
+    return roots;
   }
 
   public CheckpointStore checkpoints() {
@@ -196,7 +202,7 @@ public final class VolumeStore {
     }
   }
 
-  /// Makes a new volume whose content is this directory, which must be on the same file system.
+  /// Makes a new volume whose content is this directory, which must lie in one of the roots.
   public void createWith(String name, Path content) throws IOException {
     var disk = new DurableChanges();
     disk.syncTree(content);
@@ -204,7 +210,8 @@ public final class VolumeStore {
         name,
         () -> {
           requireFreeName(name);
-          disk.rename(content, Path.of(make(description(name)).getMountpoint()));
+          var volume = make(description(name), roots.around(content));
+          disk.rename(content, Path.of(volume.getMountpoint()));
           guard.created(name);
           return name;
         });
@@ -291,12 +298,26 @@ public final class VolumeStore {
   }
 
   private Volume make(Volume wanted) throws IOException {
-    guard.requireOpen(wanted.getName(), "");
-    if (!exists(wanted.getName())) {
-      requireDisk("volume " + wanted.getName() + " is not created");
+    return make(wanted, null);
+  }
+
+  /// @param place the root of a new volume; null for the one that its labels name
+  private Volume make(Volume wanted, @Nullable Path place) throws IOException {
+    var name = wanted.getName();
+    guard.requireOpen(name, "");
+    roots.dropStaleLink(name);
+    if (!exists(name)) {
+      requireDisk("volume " + name + " is not created");
     }
     // Volumes may hold set-uid programs, and their options passwords.
     makeDirectory(root, "rwx------");
+    if (!Files.exists(root.resolve(name))) {
+      var home = place != null ? place : roots.on(Mounts.disk(wanted.getLabelsMap()));
+      if (!home.equals(root)) {
+        new DurableChanges().makeDirectory(home.resolve(name));
+        roots.link(name, home);
+      }
+    }
     // This also repairs a volume whose removal broke off.
     makeDirectory(root.resolve(wanted.getName()).resolve("_data"), "rwxr-xr-x");
     return exists(wanted.getName()) ? get(wanted.getName()) : write(wanted);
@@ -335,6 +356,7 @@ public final class VolumeStore {
           "a volume's labels and options exceed the limit of 64 KiB");
     }
     Mounts.checkDriver(request.getDriver(), request.getDriverOptsMap());
+    Mounts.checkDisk(request.getLabelsMap(), request.getDriverOptsMap());
     var volume =
         Volume.newBuilder()
             .setName(request.getName())
@@ -465,7 +487,9 @@ public final class VolumeStore {
         });
   }
 
-  private static void delete(Path directory) throws IOException {
+  private void delete(Path entry) throws IOException {
+    var name = String.valueOf(entry.getFileName());
+    var directory = roots.of(name).resolve(name);
     // rm would empty a mount at _data itself, and a bind mount of the same file system below it.
     FileTree.requireNoMount(directory);
     // The record goes first, or after a crash a new volume of this name would seem to lack files.
@@ -475,6 +499,7 @@ public final class VolumeStore {
         "cannot remove volume " + directory.getFileName(),
         List.of("rm", "-rf", "--one-file-system", directory.resolve("_data").toString()));
     FileTree.delete(directory);
+    roots.dropStaleLink(name);
   }
 
   /// Ends the use of volumes by the tasks that are `gone`, and removes their anonymous volumes.

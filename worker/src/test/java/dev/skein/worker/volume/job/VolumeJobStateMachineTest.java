@@ -8,6 +8,7 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING;
 import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_SWITCHING;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
@@ -185,7 +186,7 @@ class VolumeJobStateMachineTest {
       case AWAITING_TIME -> {
         var failover =
             IN.toBuilder().setType(VolumeJobType.VOLUME_JOB_TYPE_RESTORE).setStandbyId("s").build();
-        on(order(failover, VOLUME_JOB_PHASE_COPYING), ADMITTED, RESERVED, SUCCEEDED);
+        on(order(failover, VOLUME_JOB_PHASE_COPYING), ADMITTED, RESERVED, new VolumeJobEvent.Refused(StandbySettings.LEASE));
         on(new VolumeJobEvent.Applied(StandbyRound.getDefaultInstance()));
       }
       case REPORTING -> on(order(OUT, VOLUME_JOB_PHASE_COPYING), ADMITTED, used(), SERVING);

@@ -618,4 +618,22 @@ class ResticBackupsTest {
     assertThat(users.uncovered()).singleElement().asString().contains("volume at /b: " + advice);
     containers.runtime().remove("part");
   }
+
+  @Test
+  void aRestoreDoesNotWaitForTheLockOfAPruneThatHasDied() throws Exception {
+    Files.writeString(lab.data("locked").resolve("file"), "kept");
+    lab.run(lab.data("locked"), "head -c 100000 /dev/urandom >slow");
+    var snapshot = lab.backUp(lab.stopped("locked")).getSnapshots(0);
+    // A check takes the same exclusive lock, and a stopped process keeps it from going stale.
+    var prune = lab.shell(directory, "exec restic --limit-download 1 check --read-data").start();
+    try {
+      ContainerLab.await(() -> lab.run(directory, "ls 're po/locks'").matches("[0-9a-f]{64}\n"));
+      lab.run(directory, "kill -STOP " + prune.pid());
+      assertThat(lab.run(directory, "ls 're po/locks'")).isNotBlank();
+
+      assertThat(lab.restore(snapshot).resolve("file")).hasContent("kept");
+    } finally {
+      prune.destroyForcibly().waitFor();
+    }
+  }
 }

@@ -10,9 +10,11 @@ import dev.skein.host.process.Programs;
 import dev.skein.proto.v1.RoundCode;
 import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -221,7 +223,7 @@ class XfsRoundTest {
   }
 
   @Test
-  void neitherSideTakesTheReserveOfItsDisk() throws Exception {
+  void aFirstRoundLeavesTheReserveOfTheStandbysDisk() throws Exception {
     var small = new RoundLab(directory, disk);
     RoundTest.fill(small.file("table"), 8 * MIB);
     fillDisk(4 * MIB);
@@ -232,14 +234,43 @@ class XfsRoundTest {
         .isEqualTo(RoundCode.ROUND_CODE_STANDBY_FULL);
     assertThat(FileTree.list(small.directory.resolve("incoming"))).isEmpty();
 
+  }
+
+  @Test
+  void aSmallRoundGoesOnWhileEitherDiskIsInItsReserve() throws Exception {
+    var toDisk = new RoundLab(directory, disk);
+    toDisk.round();
+    var fromDisk = new RoundLab(disk, directory.resolve("other"));
+    fillDisk(-4 * MIB);
+
+    for (var lab : List.of(toDisk, fromDisk)) {
+      RoundTest.fill(lab.file("table"), MIB);
+      lab.round();
+      lab.assertCopied();
+    }
+  }
+
+  @Test
+  void theOwnersSpoolLeavesHalfOfWhatIsFree() throws Exception {
     var owner = new RoundLab(disk, directory.resolve("other"));
+    owner.readBudget = Long.MAX_VALUE;
+    RoundTest.fill(owner.file("table"), 24 * MIB);
     owner.settling = Duration.ofHours(1);
     fillDisk(-4 * MIB);
+    owner.beforeFreeze =
+        () -> {
+          try (var file = new RandomAccessFile(owner.file("table").toFile(), "rw")) {
+            for (var at = 0L; at < 24 * MIB; at += PageReader.PAGE_BYTES) {
+              file.seek(at);
+              file.writeLong(at + 1);
+            }
+          }
+        };
+
     assertThatIOException()
         .isThrownBy(owner::fetch)
         .withMessageContaining("owner's disk has no")
         .extracting(RoundFailure::codeOf)
         .isEqualTo(RoundCode.ROUND_CODE_OWNER_FULL);
-    assertThat(owner.freezes).isZero();
   }
 }

@@ -76,7 +76,7 @@ class CheckpointStoreTest {
     var data = take("one");
     Path scratch;
     try (var _ = store.open("one");
-        var own = store.scratch()) {
+        var own = store.scratch("one")) {
       scratch = own.directory();
       store.sweep(END, _ -> true);
       assertThatIOException()

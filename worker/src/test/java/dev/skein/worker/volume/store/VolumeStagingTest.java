@@ -239,7 +239,7 @@ class VolumeStagingTest {
 
   /// Makes the copies of a standby, each with a part that does not belong there.
   private Path standby() throws IOException {
-    var copies = staging.standbys().directory("standby1").resolve("volumes");
+    var copies = staging.standbys().directory(VolumeJob.newBuilder().setId("f").setStandbyId("standby1").build()).resolve("volumes");
     for (var name : NAMES) {
       var data = Files.createDirectories(copies.resolve(name).resolve("_data"));
       Files.writeString(data.resolve("f"), "new");
@@ -267,7 +267,7 @@ class VolumeStagingTest {
             () -> staging.reserve(failover),
             () -> {
               var standbys = staging.standbys();
-              standbys.stage(failover, standbys.directory("standby1").resolve("volumes"));
+              standbys.stage(failover, standbys.directory(failover).resolve("volumes"));
               staging.place(failover);
             }),
         () -> {

@@ -17,6 +17,7 @@ import dev.skein.chaos.lab.LabJob;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.dev.DevNode;
+import dev.skein.host.file.FileTree;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.VolumeJobPhase;
@@ -51,8 +52,8 @@ final class InterruptedMove {
 
   private static final Duration SOON = Duration.ofMinutes(2);
 
-  /// Leaves some seconds to pause rsync within a large line.
-  private static final int SLOW_BYTES_PER_SECOND = Ledger.LARGE_BYTES / 4;
+  /// Leaves the fault some seconds to strike within a large line.
+  private static final int SLOW_BYTES_PER_SECOND = Ledger.LARGE_BYTES / 12;
 
   private final FaultTarget site;
   private final TestLab lab;
@@ -62,7 +63,6 @@ final class InterruptedMove {
   private final VolumeJobPhase phase;
   private final Ledger ledger;
   private final LabJob move;
-  private List<ProcessHandle> paused = List.of();
 
   /// Creates the service, and begins the move.
   private InterruptedMove(FaultTarget site) throws IOException {
@@ -123,14 +123,14 @@ final class InterruptedMove {
   /// Lets the job go on to the phase, and no further.
   private void hold() throws IOException {
     if (phase == VOLUME_JOB_PHASE_COPYING) {
-      pauseCopyBeyond(0);
+      awaitCopy("incoming");
       return;
     }
     lab.await("the task is told to stop", SOON, ledger::wasToldToStop);
     if (phase == VOLUME_JOB_PHASE_FINISHING) {
-      var copied = stagedBytes();
       ledger.letStop();
-      pauseCopyBeyond(copied);
+      move.await("reaches " + phase, job -> job.getPhaseValue() >= phase.getNumber());
+      awaitCopy("pages");
     } else if (phase != VOLUME_JOB_PHASE_STOPPING) {
       // Neither node can rename the volume's directory, and both keep trying.
       LabJob.pinVolumes(source, true);
@@ -139,28 +139,20 @@ final class InterruptedMove {
     }
   }
 
-  /// Pauses the target's rsync when it has written a part of a large line.
-  private void pauseCopyBeyond(long bytes) throws IOException {
-    lab.await("the copy grows", SOON, () -> stagedBytes() > bytes);
-    paused =
-        target
-            .daemon()
-            .orElseThrow()
-            .descendants()
-            .filter(process -> process.info().command().orElse("").endsWith("/rsync"))
-            .toList();
-    signal("STOP", paused);
-  }
-
-  private long stagedBytes() {
-    return move.staging(target).resolve(ledger.name()).resolve(Ledger.FILE).toFile().length();
+  /// Waits until the target's round has begun to write this part of its copy.
+  private void awaitCopy(String part) throws IOException {
+    var path = move.staging(target).resolve(".copy").resolve(part);
+    lab.await(
+        "the copy grows",
+        SOON,
+        () -> Files.isDirectory(path) ? !FileTree.list(path).isEmpty() : Files.exists(path));
   }
 
   private static void signal(String signal, List<ProcessHandle> processes) throws IOException {
     DevNode.signal(signal, processes.stream().map(ProcessHandle::pid).toList());
   }
 
-  /// A machine that stops takes its containers and its rsync along, which the catalogue's faults
+  /// A machine that stops takes its containers along, which the catalogue's faults
   /// leave alone. Its daemon must not see them end.
   private Injection kill() throws IOException {
     var fault = FaultCatalogue.find(site.text("by")).orElseThrow();
@@ -171,7 +163,7 @@ final class InterruptedMove {
     var death = new AtomicReference<Injection>();
     victim.whileHeld(
         () -> {
-          signal("KILL", victim.equals(source) ? ledger.processes() : paused);
+          signal("KILL", victim.equals(source) ? ledger.processes() : List.of());
           death.set(fault.inject(there));
         });
     return death.get();
@@ -179,7 +171,6 @@ final class InterruptedMove {
 
   /// Lets the job go on, as far as it can without the dead node.
   private void release() throws IOException {
-    signal("CONT", paused);
     ledger.letStop();
     for (var node : List.of(source, target)) {
       if (phase == VOLUME_JOB_PHASE_SWITCHING && !node.equals(victim)) {

@@ -26,7 +26,8 @@
 /// 3. A failover is a restore that takes the standby's copy. A user or the planner begins it
 ///    through `FailoverRules`. The nodes' lease keeps the former owner from serving (`lease`).
 /// 4. A move to the standby's node takes the copy too. Each job that moves or replaces the volumes
-///    ends their standbys in SWITCHING, so no failover can undo it.
+///    ends their standbys in SWITCHING, and `StandbySuccession` begins the next one with a complete
+///    copy. `HandOverRules` says when the leader makes such a move by itself.
 ///
 /// A checkpoint is a job with only a source, and a return to it is a restore with `checkpoint_id`.
 /// `CheckpointRules` makes both. Only the nodes' inventories list checkpoints.

@@ -121,7 +121,7 @@ final class StandbyFaults {
       case 14 -> cluster.loseLeader(chance.millis(50, 2_000));
       case 15, 16 -> {
         cluster.trace("%s restarts its daemon", victim.id());
-        victim.restart(chance.in(2) ? length : chance.millis(60_000, 150_000));
+        victim.restart(chance.in(2) ? length : chance.millis(60_000, 100_000));
         if (chance.in(2)) {
           // The leader then gives the owner up long before the end of its long lease.
           time.after(

@@ -6,6 +6,7 @@ import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -14,6 +15,7 @@ import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
 import java.time.Instant;
+import java.util.stream.Stream;
 
 /// A replica that runs its service's current spec, or the one restored by a rollback, is stopped
 /// only to leave its node, for a job on its volumes, or after another replica of the same revision
@@ -82,6 +84,11 @@ final class StopInvariant {
     return service == null
         || node == null
         || isLate(Times.instant(service.getUpdatedAt()), now)
+        // The slot's other task may have been chosen as the survivor just before its node went down.
+        || Slot.of(task).tasks(state).stream()
+            .filter(TaskStates::hasReturned)
+            .flatMap(other -> Stream.ofNullable(state.node(other.getNodeId())))
+            .anyMatch(its -> isLate(Times.instant(its.getUpdatedAt()), now))
         || isLate(Times.instant(node.getUpdatedAt()), now)
         || isLate(Times.instant(task.getRunningSince()), now);
   }

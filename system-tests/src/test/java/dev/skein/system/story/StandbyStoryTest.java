@@ -253,12 +253,9 @@ final class StandbyStoryTest {
   @Order(7)
   void theDatabaseWritesOnWhileItsDaemonRestarts() throws Exception {
     var since = Instant.now().getEpochSecond();
-    first.whileHeld(
-        () -> {
-          var daemon = first.daemon().orElseThrow();
-          daemon.destroy();
-          daemon.onExit().join();
-        });
+    var daemon = first.daemon().orElseThrow();
+    daemon.destroy();
+    daemon.onExit().join();
     var end = Instant.now().plus(StandbySettings.TAKEOVER_WAIT).getEpochSecond();
     Await.soon(
         "the database outlasts a short lease",

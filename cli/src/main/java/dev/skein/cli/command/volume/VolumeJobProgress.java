@@ -184,6 +184,10 @@ public final class VolumeJobProgress {
 
   private void sayOldCopies(VolumeJobStatus status) {
     var job = status.getJob();
+    if (status.getNextStandby().equals(status.getSource())) {
+      say("The copy on %s is the standby now.".formatted(status.getSource()));
+      return;
+    }
     if (!hasRetired(job)) {
       say("Node %s retires its old copy as soon as it can.".formatted(status.getSource()));
       return;

@@ -229,7 +229,9 @@ public final class EvictPlanner implements Planner {
       var deadline = deadline(node, service);
       var spared = now.isBefore(deadline) && !JobRuns.isJob(service.service());
       var available = DisruptionBudget.isAvailable(task, state);
-      var startFirst = spared && available && isStartFirst(service);
+      // A task that has returned from a lost node serves meanwhile, and a slot has at most two.
+      var startFirst =
+          spared && available && isStartFirst(service) && history.filling().size() == 1;
       if (spared && available && !budget(service).move(slot, startFirst)) {
         hold(slot);
         plan.wake(new DirtyKey.OfSlot(slot), deadline);

@@ -8,6 +8,7 @@ import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.model.volume.StandbyText;
 import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Options;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobList;
@@ -23,14 +24,25 @@ import java.util.TreeSet;
 public final class VolumeJobViews {
   private VolumeJobViews() {}
 
+  private static VolumeJob.Builder withoutInternals(VolumeJob job) {
+    var shown = job.toBuilder();
+    job.getAllFields().keySet().stream()
+        .filter(field -> field.getOptions().getExtension(Options.internal))
+        .forEach(shown::clearField);
+    return shown;
+  }
+
   /// Returns the job's status, which has a progress only if the job waits for a node that is down.
   public static VolumeJobStatus.Builder of(ClusterState state, VolumeJob job) {
     var status =
         VolumeJobStatus.newBuilder()
             // An answer with an internal field travels as JSON, which a client reads more slowly.
-            .setJob(job.toBuilder().clearMessageCode())
+            .setJob(withoutInternals(job))
             .setSource(VolumeJobs.nodeName(state, job.getSourceNodeId()))
             .setTarget(VolumeJobs.nodeName(state, job.getTargetNodeId()));
+    if (job.hasNextStandby()) {
+      status.setNextStandby(VolumeJobs.nodeName(state, job.getNextStandby().getNodeId()));
+    }
     status.setTask(ServiceStates.replicaName(state, job.getTaskId()));
     if (job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE && job.hasStoppedAt()) {
       addRestart(state, job, status);

@@ -1,6 +1,5 @@
 package dev.skein.worker;
 
-
 import dev.skein.host.libc.XxHash;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;

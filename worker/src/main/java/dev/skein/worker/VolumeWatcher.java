@@ -128,8 +128,8 @@ final class VolumeWatcher implements AutoCloseable {
     return roots;
   }
 
-  /// Each new figure is a commit, so the figure follows only large changes, and it leaves 0 only for
-  /// a tenth of the reserve.
+  /// Each new figure is a commit, so the figure follows only large changes, and it leaves 0 only
+  /// for a tenth of the reserve.
   ///
   /// @return whether it has changed
   private boolean measureRoom() throws IOException {

@@ -207,7 +207,14 @@ public final class WorkerNode implements AutoCloseable {
             config, transfer.wallClock(), runtimes, mesh, forwarder, agent, this::noteUnserved);
     checker =
         new NodeChecker(
-            config, runtimes.containers(), volumes::secondDisks, ingress, networks, agent, blocking, this::describeAnew);
+            config,
+            runtimes.containers(),
+            volumes::secondDisks,
+            ingress,
+            networks,
+            agent,
+            blocking,
+            this::describeAnew);
     watcher = new PeriodicWork("node-description", DESCRIBE_PERIOD::toNanos, this::describeAnew);
     images = new ImageService(runtimes.containers(), new ImageQueries(leader), config.clock());
     imageCollector =

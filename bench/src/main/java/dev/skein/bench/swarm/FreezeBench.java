@@ -74,7 +74,10 @@ record FreezeBench(SwarmUnderTest swarm, DevNode manager) {
 
   private StandbyRound round(String volume) throws IOException {
     try (var api = manager.client()) {
-      return api.get("/skein/v1/volume-jobs", VolumeJobList.getDefaultInstance()).getJobsList().stream()
+      return api
+          .get("/skein/v1/volume-jobs", VolumeJobList.getDefaultInstance())
+          .getJobsList()
+          .stream()
           .map(VolumeJobStatus::getJob)
           .filter(job -> StandbySettings.isStandby(job) && job.getVolumesList().contains(volume))
           .map(VolumeJob::getRound)

@@ -32,7 +32,8 @@ public record DiskSpace(Supply bytes, Supply inodes) {
     }
   }
 
-  /// The bytes that copies leave free for the tasks: a tenth of the disk, or 10 GiB if that is less.
+  /// The bytes that copies leave free for the tasks: a tenth of the disk, or 10 GiB if that is
+  /// less.
   public static long reserve(FileStore disk) throws IOException {
     return Math.min(disk.getTotalSpace() / 10, RESERVE_MAX);
   }

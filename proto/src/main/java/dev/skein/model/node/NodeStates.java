@@ -54,7 +54,8 @@ public final class NodeStates {
 
   /// Returns the node as it would be if it were neither paused nor drained.
   public static Node asActive(Node node) {
-    var spec = node.getSpec().toBuilder().setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE);
+    var spec =
+        node.getSpec().toBuilder().setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE);
     return node.toBuilder().setSpec(spec).build();
   }
 

@@ -1,5 +1,8 @@
 package dev.skein.system.sim;
 
+import static dev.skein.proto.v1.NodeAvailability.NODE_AVAILABILITY_ACTIVE;
+import static dev.skein.proto.v1.NodeAvailability.NODE_AVAILABILITY_DRAIN;
+
 import dev.skein.chaos.month.Check;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.rpc.Rejection;
@@ -22,9 +25,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
-
-import static dev.skein.proto.v1.NodeAvailability.NODE_AVAILABILITY_ACTIVE;
-import static dev.skein.proto.v1.NodeAvailability.NODE_AVAILABILITY_DRAIN;
 
 /// One chore on a database with a standby, and one fault during or right after it. Nobody repairs
 /// the fault until the database serves again.
@@ -116,14 +116,18 @@ final class ChoreAndFault {
     }
     repair.run();
     cluster.workers().values().forEach(SimulatedWorker::start);
-    cluster.workers().keySet().forEach(id -> operator.setAvailability(id, NODE_AVAILABILITY_ACTIVE));
+    cluster
+        .workers()
+        .keySet()
+        .forEach(id -> operator.setAvailability(id, NODE_AVAILABILITY_ACTIVE));
     await("a new standby", () -> serves() && MonthShop.hasLatestRound(cluster));
   }
 
   /// Only a person may undo a restore, by taking the standby that still has the replaced data.
   private boolean isLeftToAPerson() {
     return StandbySuccession.OUTDATED.equals(
-        FailoverRules.whyNotAutomatic(cluster.state(), owner().id(), MonthShop.VOLUME, cluster.now()));
+        FailoverRules.whyNotAutomatic(
+            cluster.state(), owner().id(), MonthShop.VOLUME, cluster.now()));
   }
 
   private boolean serves() {

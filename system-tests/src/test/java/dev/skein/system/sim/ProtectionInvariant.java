@@ -1,5 +1,7 @@
 package dev.skein.system.sim;
 
+import static dev.skein.system.sim.CommitInvariants.require;
+
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.FailoverRules;
 import dev.skein.manager.volume.state.VolumeJobs;
@@ -13,8 +15,6 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import java.util.List;
-
-import static dev.skein.system.sim.CommitInvariants.require;
 
 /// A replica that has had a complete standby can fail over while that copy's node lives. Only a
 /// failover uses the copy up. This holds whenever no job has stopped the replica.

@@ -165,6 +165,13 @@ final class SimulatedLeases {
     if (held.putIfAbsent(standby.getId(), standby) == null) {
       begin(standby, OwnerLease.first(standby, now()));
     }
+    limit(standby, leases.get(standby.getId()).limit(now()));
+  }
+
+  private void limit(VolumeJob standby, long deadline) {
+    worker
+        .runningWithAny(standby.getVolumesList())
+        .forEach(task -> deadlines.computeIfPresent(task, (_, at) -> Math.min(at, deadline)));
   }
 
   void recover() {
@@ -234,9 +241,7 @@ final class SimulatedLeases {
         case OwnerLease.Extend _ -> publish();
         case OwnerLease.Shorten(var deadline) -> {
           publish();
-          worker
-              .runningWithAny(standby.getVolumesList())
-              .forEach(task -> deadlines.computeIfPresent(task, (_, at) -> Math.min(at, deadline)));
+          limit(standby, deadline);
           lease.shortened();
         }
         case OwnerLease.Kill() -> kill(standby);

@@ -314,7 +314,9 @@ final class SimulatedWorker {
     later(
         Duration.ofMillis(50),
         () -> {
-          if (agent != null && !(agent.mayRestart() && leases.mayStop()) && time.now().isBefore(latest)) {
+          if (agent != null
+              && !(agent.mayRestart() && leases.mayStop())
+              && time.now().isBefore(latest)) {
             stopOnceNoted(latest, pause);
           } else if (agent != null) {
             killAgent();

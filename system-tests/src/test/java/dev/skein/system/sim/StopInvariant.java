@@ -84,7 +84,8 @@ final class StopInvariant {
     return service == null
         || node == null
         || isLate(Times.instant(service.getUpdatedAt()), now)
-        // The slot's other task may have been chosen as the survivor just before its node went down.
+        // The slot's other task may have been chosen as the survivor just before its node went
+        // down.
         || Slot.of(task).tasks(state).stream()
             .filter(TaskStates::hasReturned)
             .flatMap(other -> Stream.ofNullable(state.node(other.getNodeId())))

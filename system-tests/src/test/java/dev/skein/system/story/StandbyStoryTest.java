@@ -246,7 +246,10 @@ final class StandbyStoryTest {
   }
 
   private static List<String> oldCopies() {
-    return skein("volume ls --cluster --format {{.RetiredID}}").lines().filter(id -> !id.isBlank()).toList();
+    return skein("volume ls --cluster --format {{.RetiredID}}")
+        .lines()
+        .filter(id -> !id.isBlank())
+        .toList();
   }
 
   @Test
@@ -263,7 +266,8 @@ final class StandbyStoryTest {
     first.start();
     Standbys.awaitCaughtUp(cli, VOLUME, second.name());
 
-    var seconds = rows(first).stream().map(StandbyStoryTest::time).filter(at -> at >= since).toList();
+    var seconds =
+        rows(first).stream().map(StandbyStoryTest::time).filter(at -> at >= since).toList();
     for (var i = 1; i < seconds.size(); i++) {
       assertThat(seconds.get(i) - seconds.get(i - 1)).isLessThanOrEqualTo(3);
     }
@@ -282,10 +286,12 @@ final class StandbyStoryTest {
 
     skein("volume move ? --to ?", VOLUME, second.name());
 
-    assertThat(second.data().resolve("volumes/" + VOLUME + "/_data/table")).hasContent("the owner's bytes");
+    assertThat(second.data().resolve("volumes/" + VOLUME + "/_data/table"))
+        .hasContent("the owner's bytes");
     skein("volume move ? --to ? --keep-old 1h", VOLUME, first.name());
     awaitStandby(first, second);
-    assertThat(skein("volume ls --cluster -f ? --format {{.Status}}", "node=" + second)).contains("old copy");
+    assertThat(skein("volume ls --cluster -f ? --format {{.Status}}", "node=" + second))
+        .contains("old copy");
   }
 
   @Test
@@ -294,10 +300,12 @@ final class StandbyStoryTest {
     Files.createDirectory(disk.resolve("skein-volumes"));
     var bound = Files.createDirectory(disk.resolve("srv"));
     Files.writeString(bound.resolve("file"), "in a bind");
-    skein("secret create restic ?", Files.writeString(disk.resolve("password"), "secret").toString());
+    skein(
+        "secret create restic ?", Files.writeString(disk.resolve("password"), "secret").toString());
     skein("volume repository add nas ? --password-secret restic", disk.resolve("repo").toString());
     skein(
-        "service create --name fast --init --constraint node.role==worker --standby-every 1s --mount ? --mount ? --backup-include /srv ? sh -c ?",
+        "service create --name fast --init --constraint node.role==worker --standby-every 1s"
+            + " --mount ? --mount ? --backup-include /srv ? sh -c ?",
         "source=fast,target=/data,volume-label=skein.disk=" + disk,
         "type=bind,target=/srv,source=" + bound,
         lab.sandbox().orElseThrow().image(),
@@ -316,7 +324,9 @@ final class StandbyStoryTest {
     assertThat(other.data().resolve("volumes/fast.1-srv/_data/file")).hasContent("in a bind");
     Standbys.awaitCaughtUp(cli, "fast", owner.name());
     skein("service rm fast");
-    Await.soon("its task is gone", () -> assertThat(lab.list("/tasks").toString()).doesNotContain("/data/starts"));
+    Await.soon(
+        "its task is gone",
+        () -> assertThat(lab.list("/tasks").toString()).doesNotContain("/data/starts"));
   }
 
   @Test

@@ -32,7 +32,9 @@ public final class SecondDiskChecks {
       changed.run();
     }
     for (var root : present) {
-      checks.computeIfAbsent(root, _ -> new DiskCheck(root.resolve(FILE), nanoTime, changed)).check();
+      checks
+          .computeIfAbsent(root, _ -> new DiskCheck(root.resolve(FILE), nanoTime, changed))
+          .check();
     }
   }
 

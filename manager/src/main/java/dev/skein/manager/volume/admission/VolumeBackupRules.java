@@ -184,7 +184,8 @@ public final class VolumeBackupRules {
                     String.join(", ", names),
                     OutsideMount.of(spec).equals(OutsideMount.included(spec))
                         ? ""
-                        : ", or name its target in x-skein.backup.include or with --backup-include"));
+                        : ", or name its target in x-skein.backup.include or with"
+                              + " --backup-include"));
   }
 
   /// Describes the service's writable mounts that checkpoints omit.

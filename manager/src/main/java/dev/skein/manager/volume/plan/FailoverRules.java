@@ -153,8 +153,8 @@ public final class FailoverRules {
     return standby.getMessage().isEmpty() ? null : "its rounds fail";
   }
 
-  /// Returns when the owner ceased to serve. An owner that is cut off from the leader alone, or that
-  /// was removed by force, has made rounds since.
+  /// Returns when the owner ceased to serve. An owner that is cut off from the leader alone, or
+  /// that was removed by force, has made rounds since.
   private static Timestamp lostAt(ClusterState state, VolumeJob standby, Instant now) {
     var instant = Times.instant(standby.getRound().getInstant());
     var outage = OwnerOutage.of(state, standby.getSourceNodeId());

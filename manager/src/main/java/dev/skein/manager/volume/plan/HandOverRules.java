@@ -79,7 +79,8 @@ final class HandOverRules {
     }
     return failures.isEmpty()
         ? now
-        : new RecordedWait(Times.instant(failures.getLast().getPhaseSince()), DrainMovePlanner.PAUSE)
+        : new RecordedWait(
+                Times.instant(failures.getLast().getPhaseSince()), DrainMovePlanner.PAUSE)
             .end(now);
   }
 }

@@ -52,7 +52,12 @@ public final class StandbyTargets {
 
   /// Returns a new standby of the group.
   static VolumeJob.Builder standby(
-      ClusterState state, String id, VolumeGroup group, String nodeId, StandbyConfig settings, Instant now) {
+      ClusterState state,
+      String id,
+      VolumeGroup group,
+      String nodeId,
+      StandbyConfig settings,
+      Instant now) {
     var standby =
         VolumeJob.newBuilder()
             .setId(id)

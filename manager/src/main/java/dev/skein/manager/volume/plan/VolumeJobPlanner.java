@@ -235,7 +235,8 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
       isOver = true;
     }
 
-    /// A failover that the leader began before the cluster stood still gives the owner its time too.
+    /// A failover that the leader began before the cluster stood still gives the owner its time
+    /// too.
     private boolean awaitsOwner(VolumeJob job) {
       var owner = state.node(job.getSourceNodeId());
       return job.getOrigin().equals(FailoverRules.ORIGIN)

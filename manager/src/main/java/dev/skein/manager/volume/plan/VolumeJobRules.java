@@ -114,8 +114,8 @@ public final class VolumeJobRules {
     return job;
   }
 
-  /// A move goes on from a complete standby on its target. Before its first round the owner may have
-  /// no lease, and a round of a failed move would allow a failover without one.
+  /// A move goes on from a complete standby on its target. Before its first round the owner may
+  /// have no lease, and a round of a failed move would allow a failover without one.
   private void chooseMethod(VolumeJob.Builder move, VolumeGroup group) {
     var isCurrent = FeatureLevels.level(state.cluster()) >= Feature.FEATURE_MEANINGS_VALUE;
     var hasRounds =

@@ -34,8 +34,8 @@ import java.util.Objects;
 import java.util.Set;
 
 /// Gives each group that wants a standby exactly one, and begins the automatic failovers and
-/// hand-overs. A standby on a node that no longer suits it stays until its successor is complete. The standbys whose data
-/// a job moves or replaces are ended by [VolumeJobPlanner], at the switch.
+/// hand-overs. A standby on a node that no longer suits it stays until its successor is complete.
+/// The standbys whose data a job moves or replaces are ended by [VolumeJobPlanner], at the switch.
 public final class VolumeStandbyPlanner implements Planner {
   /// How long a standby's node may be down or drained before a full copy to another node begins.
   static final Duration ABSENCE_MAX = Duration.ofMinutes(5);
@@ -134,8 +134,8 @@ public final class VolumeStandbyPlanner implements Planner {
       }
     }
 
-    /// Whether the standby's lease has run out although its owner is not down. The owner can't tell,
-    /// because the leader would renew the lease of an owner that it hears.
+    /// Whether the standby's lease has run out although its owner is not down. The owner can't
+    /// tell, because the leader would renew the lease of an owner that it hears.
     private boolean isFenced(VolumeJob standby) {
       var owner = state.node(standby.getSourceNodeId());
       var target = state.node(standby.getTargetNodeId());
@@ -207,7 +207,8 @@ public final class VolumeStandbyPlanner implements Planner {
       if (target != null) {
         targets.count(target.getId());
         plan.create(
-            StandbyTargets.standby(state, ids.next(), group, target.getId(), settings, now).build());
+            StandbyTargets.standby(state, ids.next(), group, target.getId(), settings, now)
+                .build());
       }
     }
 

@@ -67,7 +67,9 @@ public record StandbyProblems(ClusterState state, Instant now) {
         "If node %s fails, service %s is frozen on node %s, because %1$s holds its standby and the quorum can't spare %1$s."
             .formatted(VolumeJobs.nodeName(state, standby.getTargetNodeId()), service, owner);
     var repair =
-        "Have three managers. The third can be a small machine as a witness: run \"skein node update --availability drain --label-add skein.witness=true NODE\" and \"skein node promote NODE\".";
+        "Have three managers. The third can be a small machine as a witness: run \"skein node"
+            + " update --availability drain --label-add skein.witness=true NODE\" and \"skein node"
+            + " promote NODE\".";
     var name = owner + "/" + standby.getVolumes(0);
     return Problems.degraded(PROBLEM_TYPE_FREEZE_RISK, "volume", name, cause, repair)
         .setService(service)

@@ -144,7 +144,8 @@ public record VolumeProblems(ClusterState state, Instant now) {
         .map(name -> missing(name, List.of()).setService(name).build());
   }
 
-  /// Returns the binds and volumes with driver options of a running service that no schedule covers.
+  /// Returns the binds and volumes with driver options of a running service that no schedule
+  /// covers.
   private List<OutsideMount> uncovered(String name) {
     var service = state.serviceByName(name);
     if (service == null
@@ -153,9 +154,7 @@ public record VolumeProblems(ClusterState state, Instant now) {
         || state.tasksOfService(service.getId()).stream().noneMatch(TaskStates::isRunning)) {
       return List.of();
     }
-    return OutsideMount.of(service.getSpec()).stream()
-        .filter(mount -> !isCovered(mount))
-        .toList();
+    return OutsideMount.of(service.getSpec()).stream().filter(mount -> !isCovered(mount)).toList();
   }
 
   /// One of the services that share the files is enough.

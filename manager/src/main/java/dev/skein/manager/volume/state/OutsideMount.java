@@ -18,8 +18,8 @@ import java.util.List;
 public record OutsideMount(String target, String source, String path) {
   private static final int TARGET_CHARS_MAX = 150;
 
-  /// Returns the service's writable binds and named volumes with driver options, except for those in
-  /// memory and the system's own paths.
+  /// Returns the service's writable binds and named volumes with driver options, except for those
+  /// in memory and the system's own paths.
   public static List<OutsideMount> of(ServiceSpec spec) {
     var found = new ArrayList<OutsideMount>();
     for (var mount : spec.getTaskTemplate().getContainerSpec().getMountsList()) {

@@ -42,7 +42,8 @@ public final class VolumeBackupStates {
   private static final Duration FAILURE_BY_HAND = Duration.ofDays(1);
 
   private static final List<Duration> RETRY_PAUSES =
-      List.of(Duration.ofMinutes(2), Duration.ofMinutes(10), Duration.ofHours(1), Duration.ofHours(4));
+      List.of(
+          Duration.ofMinutes(2), Duration.ofMinutes(10), Duration.ofHours(1), Duration.ofHours(4));
 
   /// The health of a volume's backups.
   public enum Health {

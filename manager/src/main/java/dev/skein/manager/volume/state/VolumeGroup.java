@@ -182,7 +182,8 @@ public record VolumeGroup(
     for (var claim : claims) {
       var service = serviceOf(state, claim);
       for (var mount : OutsideMount.included(service.getSpec())) {
-        for (var slot : mount.source().equals(claim.getVolume()) ? claim.getSlotsList() : List.<Integer>of()) {
+        for (var slot :
+            mount.source().equals(claim.getVolume()) ? claim.getSlotsList() : List.<Integer>of()) {
           found.put(
               name(state, nodeId, claim, slot), name(state, nodeId, service, mount.path(), slot));
         }

@@ -258,10 +258,7 @@ class FailoverTest {
   @Test
   void eachRefusalNamesItsCause() {
     assertThatThrownBy(this::byHand).hasMessageContaining("skein volume move data --to a");
-    world
-        .nodeState("a", NodeState.NODE_STATE_DISCONNECTED)
-        .nodeState("z", NODE_STATE_DOWN)
-        .work();
+    world.nodeState("a", NodeState.NODE_STATE_DISCONNECTED).nodeState("z", NODE_STATE_DOWN).work();
     assertThatThrownBy(this::byHand).hasMessageContaining("node a can't take volume data");
     world.change(ChangeSets.update(Kinds.VOLUME_JOB, standby().toBuilder().clearRound().build()));
     assertThatThrownBy(this::byHand).hasMessageContaining("no complete copy");
@@ -275,7 +272,8 @@ class FailoverTest {
         it -> {
           var checks = it.getDescriptionBuilder().getChecksBuilder().clear();
           for (var ailment : ailments) {
-            checks.addConditions(NodeConditions.of(NodePart.NODE_PART_DISK, ailment, "its disk hangs"));
+            checks.addConditions(
+                NodeConditions.of(NodePart.NODE_PART_DISK, ailment, "its disk hangs"));
           }
           return it;
         });
@@ -319,7 +317,8 @@ class FailoverTest {
 
     var failover = FailoverRules.begin(world.state(), "z", "data", world.now());
     world.change(ChangeSets.update(Kinds.VOLUME_JOB, failover.abandoned().getFirst()));
-    world.change(ChangeSets.create(Kinds.VOLUME_JOB, failover.job().toBuilder().setId("f").build()));
+    world.change(
+        ChangeSets.create(Kinds.VOLUME_JOB, failover.job().toBuilder().setId("f").build()));
 
     reach(world, "f", VOLUME_JOB_PHASE_DONE);
     assertThat(world.slot("db", 1).getNodeId()).isEqualTo("a");
@@ -331,7 +330,8 @@ class FailoverTest {
     var id = failover().getId();
     world.node(
         "z",
-        it -> it.setStatus(it.getStatus().toBuilder().setAwaitedSince(Times.timestamp(world.now()))));
+        it ->
+            it.setStatus(it.getStatus().toBuilder().setAwaitedSince(Times.timestamp(world.now()))));
     VolumeWorld.report(world, id);
 
     world.passWorking(FailoverRules.BOOT_WAIT.minusSeconds(1));

@@ -233,15 +233,20 @@ class VolumeBackupPlannerTest {
     var spec = hourly("db", "data", "share", "left");
     var container = spec.getTaskTemplateBuilder().getContainerSpecBuilder();
     for (var i : List.of(1, 2)) {
-      container.getMountsBuilder(i).getVolumeOptionsBuilder().getDriverConfigBuilder()
-          .putAllOptions(Map.of("type", i == 1 ? "nfs" : "ext4", "device", i == 1 ? "nas:/x" : "/dev/sdb"));
+      container
+          .getMountsBuilder(i)
+          .getVolumeOptionsBuilder()
+          .getDriverConfigBuilder()
+          .putAllOptions(
+              Map.of("type", i == 1 ? "nfs" : "ext4", "device", i == 1 ? "nas:/x" : "/dev/sdb"));
     }
     container.addMountsBuilder().setSource("/srv/pg").setTarget("/var/lib/pg");
     spec.getVolumeBackupBuilder().addInclude("/share").addInclude("/var/lib/pg/");
 
     world.create(spec).work().pass(ofMinutes(60));
 
-    assertThat(jobs().getFirst().getVolumesList()).containsExactly("data", "db.1-var-lib-pg", "share");
+    assertThat(jobs().getFirst().getVolumesList())
+        .containsExactly("data", "db.1-var-lib-pg", "share");
     assertThat(jobs().getFirst().getOutsideMap())
         .isEqualTo(Map.of("share", "", "db.1-var-lib-pg", "/srv/pg"));
     finish();

@@ -286,7 +286,10 @@ class VolumeStandbyPlannerTest {
     world.nodeState("a", NODE_STATE_DOWN).passWorking(Duration.ofSeconds(3));
     reach(world, VolumeJobs.unfinished(world.state()).getFirst().getId(), VOLUME_JOB_PHASE_DONE);
     world.passWorking(Duration.ofDays(2));
-    assertThat(world.running("db")).filteredOn(TaskStates::wantsToRun).map(Task::getNodeId).containsExactly("z");
+    assertThat(world.running("db"))
+        .filteredOn(TaskStates::wantsToRun)
+        .map(Task::getNodeId)
+        .containsExactly("z");
 
     completeRounds(world);
     assertThat(VolumeJobs.unfinished(world.state()).getFirst().getTargetNodeId()).isEqualTo("b");

@@ -254,7 +254,9 @@ class VolumeProblemsTest {
 
     world.update(
         "db",
-        it -> it.setVolumeBackup(VolumeBackupConfig.newBuilder().setSchedule("@daily").addInclude("/data")));
+        it ->
+            it.setVolumeBackup(
+                VolumeBackupConfig.newBuilder().setSchedule("@daily").addInclude("/data")));
     assertThat(texts(ProblemType.PROBLEM_TYPE_BACKUP_MISSING)).isEmpty();
   }
 }

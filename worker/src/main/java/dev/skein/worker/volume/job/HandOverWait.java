@@ -38,7 +38,10 @@ public final class HandOverWait {
 
   /// Returns the volumes that still lack their hand-over or their last round.
   public List<String> pending(List<VolumeOrder> orders, Rounds rounds) {
-    return awaited(orders, rounds).flatMap(job -> job.getVolumesList().stream()).distinct().toList();
+    return awaited(orders, rounds)
+        .flatMap(job -> job.getVolumesList().stream())
+        .distinct()
+        .toList();
   }
 
   /// @param connected whether the node has a session with the leader

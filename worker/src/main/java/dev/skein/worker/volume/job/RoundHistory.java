@@ -20,7 +20,11 @@ import org.jspecify.annotations.Nullable;
 /// @param lacksRoom whether that was for lack of room on this node
 /// @param failures the number of tries that have failed in a row
 record RoundHistory(
-    @Nullable StandbyRound round, @Nullable Instant began, String error, boolean lacksRoom, int failures) {
+    @Nullable StandbyRound round,
+    @Nullable Instant began,
+    String error,
+    boolean lacksRoom,
+    int failures) {
   static final RoundHistory NONE = new RoundHistory(null, null, "", false, 0);
 
   private static final Duration RETRY_FIRST = Duration.ofMillis(500);

@@ -199,7 +199,8 @@ public final class VolumeJobScheduler {
             other ->
                 !StandbySettings.isStandby(other)
                     || other.getId().equals(job.getBaseId())
-                    || (StandbySteps.repeats(job) && job.getTargetNodeId().equals(unordered.nodeId)))
+                    || (StandbySteps.repeats(job)
+                        && job.getTargetNodeId().equals(unordered.nodeId)))
         .filter(
             other ->
                 !JobStep.isDecided(job)

@@ -53,7 +53,8 @@ final class LeaseGrantor implements AutoCloseable {
     this.directory = directory;
     this.transfers = transfers;
     ChecksummedFile.readAll(directory, NodeLeases::isRecord, PromisedLease::parseFrom)
-        .forEach(record -> put(record.getStandbyId(), new StandbyPromise(record, NodeLeases.now())));
+        .forEach(
+            record -> put(record.getStandbyId(), new StandbyPromise(record, NodeLeases.now())));
   }
 
   /// The change counts at once, and is on the disk when this returns.

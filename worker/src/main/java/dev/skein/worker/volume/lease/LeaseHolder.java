@@ -120,6 +120,20 @@ final class LeaseHolder implements AutoCloseable {
     }
     start();
     enforce();
+    limit(job.getId());
+  }
+
+  private synchronized void limit(String standbyId) throws IOException {
+    var lease = leases.get(standbyId);
+    if (lease != null) {
+      limit(lease, lease.machine.limit(now()));
+    }
+  }
+
+  private void limit(Lease lease, long deadline) throws IOException {
+    for (var taskId : store.holders(lease.volumes())) {
+      fences.limit(taskId, deadline);
+    }
   }
 
   /// Waits until all leases of a task's volumes hold, and fences the task before it starts.
@@ -259,9 +273,7 @@ final class LeaseHolder implements AutoCloseable {
   private void shorten(Lease lease, long deadline) {
     tryEnforce();
     try {
-      for (var taskId : store.holders(lease.volumes())) {
-        fences.limit(taskId, deadline);
-      }
+      limit(lease, deadline);
       lease.machine.shortened();
     } catch (IOException e) {
       LOG.debug("standby {} keeps its long lease for now", lease.id(), e);
@@ -302,7 +314,8 @@ final class LeaseHolder implements AutoCloseable {
     beside(lease, inTurn);
   }
 
-  private void askManager(Lease lease, OwnerLease.AskLeader asked, Channel manager, AtomicBoolean isAnswered) {
+  private void askManager(
+      Lease lease, OwnerLease.AskLeader asked, Channel manager, AtomicBoolean isAnswered) {
     var stub = VolumeLeasesGrpc.newBlockingStub(manager).withDeadlineAfter(StandbySettings.LEASE);
     var verdict = ask(stub, lease.record.getRequest(), asked.wantsLong()).getVerdict();
     isAnswered.set(true);

@@ -89,7 +89,8 @@ public final class NodeLeases implements StandbyLeases, AutoCloseable {
     var lacking = holder.unextended();
     if (!lacking.isEmpty()) {
       LOG.warn(
-          "nobody has granted a long lease for volume {}: its tasks are frozen unless a daemon is back in a few seconds",
+          "nobody has granted a long lease for volume {}: its tasks are frozen unless a daemon is"
+              + " back in a few seconds",
           String.join(", ", lacking));
     }
   }
@@ -119,7 +120,8 @@ public final class NodeLeases implements StandbyLeases, AutoCloseable {
 
   @Override
   public void promise(VolumeOrder standby) throws IOException {
-    grantor.change(standby.getJob().getId(), promise -> promise.promised(standby).told(standby, now()));
+    grantor.change(
+        standby.getJob().getId(), promise -> promise.promised(standby).told(standby, now()));
   }
 
   @Override

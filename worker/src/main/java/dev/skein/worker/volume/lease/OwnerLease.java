@@ -33,8 +33,8 @@ public final class OwnerLease {
   /// The tasks may run before this time, which may have passed.
   public record Extend(long deadline) implements Effect {}
 
-  /// The long lease ends: the tasks may run only before this time. Call [#shortened] once that is in
-  /// force.
+  /// The long lease ends: the tasks may run only before this time. Call [#shortened] once that is
+  /// in force.
   public record Shorten(long deadline) implements Effect {}
 
   /// The tasks must end without running again.
@@ -72,12 +72,21 @@ public final class OwnerLease {
   /// the owner serves none before it has the record. So that lease needs no grant to begin, unless
   /// the standby has begun with a complete copy.
   public static long first(VolumeJob standby, long now) {
-    return standby.hasRound() || !standby.getBaseId().isEmpty() ? 0 : now + StandbySettings.LEASE.toMillis();
+    return standby.hasRound() || !standby.getBaseId().isEmpty()
+        ? 0
+        : now + StandbySettings.LEASE.toMillis();
   }
 
   /// Tasks may start before this time. It is 0 for a deposed owner.
   public long deadline() {
     return deadline;
+  }
+
+  /// Returns the latest deadline that the tasks may have when the owner serves a round. They may
+  /// have kept a later one from the long lease of an earlier standby, which this standby's node
+  /// would not wait for.
+  public long limit(long now) {
+    return Math.max(deadline, now + StandbySettings.LEASE.toMillis());
   }
 
   /// Whether a daemon that stops now leaves the tasks the time of a restart.

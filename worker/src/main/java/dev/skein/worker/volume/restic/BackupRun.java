@@ -35,7 +35,8 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
   private static final Logger LOG = LoggerFactory.getLogger(BackupRun.class);
 
   /// Chooses each volume's parent snapshot.
-  List<BackupPasses> begin(Path volumes, OutsideFiles outside) throws IOException, InterruptedException {
+  List<BackupPasses> begin(Path volumes, OutsideFiles outside)
+      throws IOException, InterruptedException {
     var known = list();
     var passes = new ArrayList<BackupPasses>();
     for (var wanted : job.getSnapshotsList()) {

@@ -123,7 +123,8 @@ public final class RoundCopier implements VolumeCopier {
         var arrived = new AtomicBoolean();
         var watched = progress.andThen(_ -> arrived.set(true));
         return await(
-            reader.submit(() -> fetch(order.getJob(), directory, opened, activity, watched)), arrived);
+            reader.submit(() -> fetch(order.getJob(), directory, opened, activity, watched)),
+            arrived);
       } finally {
         link.cancel(false);
         var _ = link.thenAccept(TransferStream::close);
@@ -166,7 +167,11 @@ public final class RoundCopier implements VolumeCopier {
   }
 
   private long fetch(
-      VolumeJob job, Path directory, TransferStream link, String activity, Consumer<VolumeProgress> progress)
+      VolumeJob job,
+      Path directory,
+      TransferStream link,
+      String activity,
+      Consumer<VolumeProgress> progress)
       throws IOException {
     var shown = VolumeProgress.newBuilder().setActivity(activity);
     var size = new AtomicLong();

@@ -168,8 +168,7 @@ final class RoundServer {
     }
     var spool = staging.standbys().spool(job);
     var sender =
-        new RoundSender(
-            staging.volumes(job), job.getVolumesList(), spool, transfers::wallTime);
+        new RoundSender(staging.volumes(job), job.getVolumesList(), spool, transfers::wallTime);
     if (isAtRest(job)) {
       sender.serveSealed(in, out);
     } else if (job.getByRounds() && request.getLive()) {

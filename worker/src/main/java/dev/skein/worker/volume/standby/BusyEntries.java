@@ -16,9 +16,9 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/// The few entries of large volumes that keep changing, so that a freeze can visit only those. A walk
-/// after the thaw then has to prove that all other entries are as they were before the freeze, and
-/// so during it. For one thread and one freeze.
+/// The few entries of large volumes that keep changing, so that a freeze can visit only those. A
+/// walk after the thaw then has to prove that all other entries are as they were before the freeze,
+/// and so during it. For one thread and one freeze.
 final class BusyEntries {
   /// A freeze walks smaller volumes in a few hundredths of a second.
   static final int ENTRIES_MIN = 1_000;

@@ -18,8 +18,8 @@ import java.util.Objects;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/// Finds damage to a standby's files. The target reads them from its disk and sends digests, and the
-/// source compares those with its index, without reading the volumes. For one thread.
+/// Finds damage to a standby's files. The target reads them from its disk and sends digests, and
+/// the source compares those with its index, without reading the volumes. For one thread.
 final class CopyCheck {
   /// The pause after a pass is this many times the time that the pass has read, within limits.
   private static final int PAUSE_PER_READ = 100;
@@ -167,7 +167,8 @@ final class CopyCheck {
             record.hasSums() && page >= 0 && in.payload().byteSize() == Long.BYTES,
             "a digest is missing");
         var count = Math.clamp(known.pages() - page, 0, (int) PageReader.pages(STRETCH_BYTES));
-        isRight = in.payload().asByteBuffer().getLong() == digest(0, index.read(known, page, count));
+        isRight =
+            in.payload().asByteBuffer().getLong() == digest(0, index.read(known, page, count));
       }
       if (!isRight && damaged == null) {
         damaged = file.getId();

@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
 
 /// How a target fetches one round.
 ///
-/// @param isForMove whether the copy is about to become the volume, and so may use the disk's reserve
+/// @param isForMove whether the copy is about to become the volume, and so may use the disk's
+///     reserve
 /// @param checkFor how long a scheduled check may read the copy in this round
 /// @param bases null if a first round downloads everything
 /// @param clock times the checks
@@ -40,8 +41,8 @@ public record FetchPlan(
     return new FetchPlan(false, Check.NONE, Duration.ZERO, null, clock, _ -> {});
   }
 
-  /// Returns how many bytes of the disk the round leaves free. A standby that exists may use half of
-  /// the reserve, so that it protects the volumes until another node has one.
+  /// Returns how many bytes of the disk the round leaves free. A standby that exists may use half
+  /// of the reserve, so that it protects the volumes until another node has one.
   long floor(FileStore disk, boolean isFirst) throws IOException {
     return DiskSpace.reserve(disk) / (isForMove ? 10 : isFirst ? 1 : 2);
   }

@@ -60,7 +60,8 @@ public record LocalRound(Path volumes, List<String> names, Path into, InstantSou
       throws IOException, InterruptedException {
     var spool = into.resolve(WORK).resolve("spool");
     // Each large file that is busy gets ready for its clone before the freeze.
-    var limits = new RoundSender.Limits(FileStatus.SETTLED, 0, copy.incoming(), BusyEntries.ENTRIES_MIN);
+    var limits =
+        new RoundSender.Limits(FileStatus.SETTLED, 0, copy.incoming(), BusyEntries.ENTRIES_MIN);
     var sender = new RoundSender(volumes, names, spool, clock, limits);
     var shown = VolumeProgress.newBuilder().setActivity("copying files");
     var down = Pipe.open();

@@ -128,8 +128,8 @@ final class RoundPasses {
     }
   }
 
-  /// Returns whether a freeze of the busy entries alone has found all changes. If so, the listing is
-  /// that of its instant.
+  /// Returns whether a freeze of the busy entries alone has found all changes. If so, the listing
+  /// is that of its instant.
   boolean prove(BusyEntries busy, Watch watch) throws IOException {
     if (!busy.prove(work.resolve("next"), watch)) {
       Files.deleteIfExists(work.resolve("next"));
@@ -186,7 +186,8 @@ final class RoundPasses {
 
   private static IOException changedMeanwhile() {
     return new IOException(
-        "files of the volume changed while its tasks were frozen or stopped: stop what else writes to its directory, such as a program of the machine or a bind mount");
+        "files of the volume changed while its tasks were frozen or stopped: stop what else writes"
+            + " to its directory, such as a program of the machine or a bind mount");
   }
 
   /// The spool grows, and the tasks' writes need new blocks while clones keep the old ones.

@@ -130,7 +130,8 @@ final class RoundReceiver {
   private void requireRoomFor(RoundOffer offer) throws IOException {
     var held = new AtomicLong();
     eachRegular(
-        List.of(files.kept(), files.stored()), (_, _, status) -> held.addAndGet(status.allocated()));
+        List.of(files.kept(), files.stored()),
+        (_, _, status) -> held.addAndGet(status.allocated()));
     requireRoom(Math.max(0, offer.getAllocatedBytes() - held.get()));
   }
 

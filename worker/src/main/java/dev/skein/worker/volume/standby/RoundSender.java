@@ -56,7 +56,8 @@ public final class RoundSender {
   record Limits(Duration settling, long readBudget, @Nullable Path incoming, int manyEntries) {
     static Limits standard() {
       var cores = Math.min(Runtime.getRuntime().availableProcessors(), READING_CORES_MAX);
-      return new Limits(FileStatus.SETTLED, cores * READ_BYTES_PER_CORE, null, BusyEntries.ENTRIES_MIN);
+      return new Limits(
+          FileStatus.SETTLED, cores * READ_BYTES_PER_CORE, null, BusyEntries.ENTRIES_MIN);
     }
   }
 
@@ -199,7 +200,9 @@ public final class RoundSender {
       }
       if (!isInstant(scanner, index.listing(), round)) {
         Files.createDirectory(work);
-        var clones = new FileClones(volumes, work, mode instanceof Mode.Live ? Long.MAX_VALUE : limits.readBudget);
+        var clones =
+            new FileClones(
+                volumes, work, mode instanceof Mode.Live ? Long.MAX_VALUE : limits.readBudget);
         var passes = new RoundPasses(clones, scanner, comparer, index.listing(), work, out);
         index.load(RoundSender::checkInterrupt);
         switch (mode) {

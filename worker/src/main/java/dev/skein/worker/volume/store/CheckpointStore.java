@@ -120,7 +120,9 @@ public final class CheckpointStore {
   public Reading scratch(String besideId) throws IOException {
     Path directory;
     synchronized (this) {
-      directory = Files.createTempDirectory(Objects.requireNonNull(directory(besideId).getParent()), "scratch-");
+      directory =
+          Files.createTempDirectory(
+              Objects.requireNonNull(directory(besideId).getParent()), "scratch-");
       held.add(String.valueOf(directory.getFileName()));
     }
     Runnable end = () -> endReading(String.valueOf(directory.getFileName()));

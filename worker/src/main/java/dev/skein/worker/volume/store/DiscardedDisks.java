@@ -163,7 +163,10 @@ public final class DiscardedDisks {
       throws IOException {
     var task = AssignedTask.parseFrom(metadata);
     var disks = disksOf(task);
-    if (!task.getFreshDisk() && !disks.isEmpty() && isEmpty(volume) && store.roots().of(volume).equals(store.root())) {
+    if (!task.getFreshDisk()
+        && !disks.isEmpty()
+        && isEmpty(volume)
+        && store.roots().of(volume).equals(store.root())) {
       var base = BaseImageRecord.of(Path.of(disks.getLast().getPath(), DATA));
       if (base != null && base.files().equals(files)) {
         fill(volume, disks.getLast());

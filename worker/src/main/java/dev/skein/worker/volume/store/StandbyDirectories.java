@@ -90,7 +90,8 @@ public final class StandbyDirectories {
   /// @return whether that directory has all of the job's volumes, and they are on the disk
   public boolean inherit(VolumeJob job, Path copies) throws IOException {
     Mounts.checkName(job.getBaseId());
-    var base = store.roots().around(copies).resolve(InactiveCopies.RETIRED).resolve(job.getBaseId());
+    var base =
+        store.roots().around(copies).resolve(InactiveCopies.RETIRED).resolve(job.getBaseId());
     if (hasVolumes(base, job)) {
       disk.erase(copies);
       disk.makeDirectory(Objects.requireNonNull(copies.getParent()));

@@ -14,10 +14,10 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/// The directories that hold a node's volumes: the main one in the data root, and one on each second
-/// disk. Each has its own copies, standbys and checkpoints, so that a rename puts them in place. The
-/// main root has a symbolic link for each volume of another root, and one for that root in `.disks`.
-/// Thread-safe; calls block.
+/// The directories that hold a node's volumes: the main one in the data root, and one on each
+/// second disk. Each has its own copies, standbys and checkpoints, so that a rename puts them in
+/// place. The main root has a symbolic link for each volume of another root, and one for that root
+/// in `.disks`. Thread-safe; calls block.
 public record VolumeRoots(Path main) {
   static final String DISKS = ".disks";
 

@@ -136,7 +136,9 @@ public final class VolumeStaging {
 
   public void seal(VolumeJob job) throws IOException {
     if (job.getSourceLost()
-        && roots.having(InactiveCopies.RETIRED + "/" + job.getId() + "/" + InactiveCopies.KEPT).isPresent()) {
+        && roots
+            .having(InactiveCopies.RETIRED + "/" + job.getId() + "/" + InactiveCopies.KEPT)
+            .isPresent()) {
       // The job has sealed all its volumes before. A volume without its seal is a new volume.
       return;
     }

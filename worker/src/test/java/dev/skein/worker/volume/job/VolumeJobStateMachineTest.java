@@ -186,7 +186,11 @@ class VolumeJobStateMachineTest {
       case AWAITING_TIME -> {
         var failover =
             IN.toBuilder().setType(VolumeJobType.VOLUME_JOB_TYPE_RESTORE).setStandbyId("s").build();
-        on(order(failover, VOLUME_JOB_PHASE_COPYING), ADMITTED, RESERVED, new VolumeJobEvent.Refused(StandbySettings.LEASE));
+        on(
+            order(failover, VOLUME_JOB_PHASE_COPYING),
+            ADMITTED,
+            RESERVED,
+            new VolumeJobEvent.Refused(StandbySettings.LEASE));
         on(new VolumeJobEvent.Applied(StandbyRound.getDefaultInstance()));
       }
       case REPORTING -> on(order(OUT, VOLUME_JOB_PHASE_COPYING), ADMITTED, used(), SERVING);

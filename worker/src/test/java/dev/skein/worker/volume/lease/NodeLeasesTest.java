@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.host.process.Signal;
+import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.LeaseTerm;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.RenewalAnswer;
@@ -32,6 +33,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
@@ -193,6 +195,27 @@ class NodeLeasesTest {
 
     verdict = LEASE_VERDICT_RELEASED;
     await(() -> !Files.exists(directory.resolve("leases/held/standby")));
+  }
+
+  @Test
+  void aNewStandbyEndsTheLongLeaseOfTheStandbyBefore() throws Exception {
+    verdict = LeaseVerdict.LEASE_VERDICT_EXTENDED;
+    var owner = startOwner();
+    owner.hold(order.build());
+    run();
+    assertThat(leftOfLease()).isGreaterThan(StandbySettings.LEASE);
+    verdict = LEASE_VERDICT_WAIT;
+
+    order.getJobBuilder().setId("next").setTargetNodeId("w3").clearRound();
+    owner.hold(order.build());
+
+    assertThat(leftOfLease()).isLessThanOrEqualTo(StandbySettings.LEASE);
+  }
+
+  /// Reads the deadline that the watchdog reads.
+  private static Duration leftOfLease() throws IOException {
+    var line = Files.readString(Path.of("/run/skein-lease", lab.daemonId, "db.lease")).strip();
+    return Duration.ofMillis(Long.parseLong(line.split(" ", 2)[0]) - NodeLeases.now());
   }
 
   @Test

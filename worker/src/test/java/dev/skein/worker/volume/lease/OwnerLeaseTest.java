@@ -190,7 +190,8 @@ class OwnerLeaseTest {
 
   @Test
   void aDaemonThatStopsGetsALongLeaseFromEitherGrantor() {
-    assertThat(lease.prepareStop(1000)).containsExactly(new AskStandby(1000, LEASE_TERM_WANTS_LONG));
+    assertThat(lease.prepareStop(1000))
+        .containsExactly(new AskStandby(1000, LEASE_TERM_WANTS_LONG));
     assertThat(lease.tick(1500)).containsExactly(new AskLeader(1500, true));
     assertThat(lease.isLong(1500)).isFalse();
 

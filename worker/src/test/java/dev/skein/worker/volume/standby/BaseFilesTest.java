@@ -1,5 +1,8 @@
 package dev.skein.worker.volume.standby;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
 import dev.skein.host.process.Programs;
 import dev.skein.worker.volume.store.BaseCopies;
 import java.io.IOException;
@@ -13,9 +16,6 @@ import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 class BaseFilesTest {
   private static final int BYTES = 1 << 20;

@@ -1,5 +1,7 @@
 package dev.skein.worker.volume.standby;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -7,8 +9,6 @@ import java.time.Duration;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-
-import static org.assertj.core.api.Assertions.assertThat;
 
 class BusyEntriesTest {
   private static final int QUIET_FILES = 600;
@@ -55,7 +55,8 @@ class BusyEntriesTest {
     assertThat(lab.freezes).isEqualTo(1);
     lab.assertCopied(frozen);
     try (var index = new RoundIndex(lab.spool, lab.index())) {
-      assertThat(BusyEntries.of(new VolumeScanner(lab.volumes, RoundLab.NAMES), index.listing(), 100))
+      assertThat(
+              BusyEntries.of(new VolumeScanner(lab.volumes, RoundLab.NAMES), index.listing(), 100))
           .isNotNull();
     }
   }

@@ -83,7 +83,11 @@ final class RoundLab {
   void fetch() throws Exception {
     var sender =
         new RoundSender(
-            volumes, NAMES, spool, clock, new RoundSender.Limits(settling, readBudget, null, manyEntries));
+            volumes,
+            NAMES,
+            spool,
+            clock,
+            new RoundSender.Limits(settling, readBudget, null, manyEntries));
     RoundSender.Pause pause =
         work -> {
           beforeFreeze.run();

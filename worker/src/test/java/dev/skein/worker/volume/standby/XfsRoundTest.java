@@ -233,7 +233,6 @@ class XfsRoundTest {
         .extracting(RoundFailure::codeOf)
         .isEqualTo(RoundCode.ROUND_CODE_STANDBY_FULL);
     assertThat(FileTree.list(small.directory.resolve("incoming"))).isEmpty();
-
   }
 
   @Test

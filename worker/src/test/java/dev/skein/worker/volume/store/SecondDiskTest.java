@@ -1,5 +1,8 @@
 package dev.skein.worker.volume.store;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
+
 import dev.skein.common.time.Times;
 import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.CreateVolumeRequest;
@@ -16,9 +19,6 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatIOException;
 
 /// The second disk is another file system, so a rename between the two would fail.
 class SecondDiskTest {
@@ -106,7 +106,8 @@ class SecondDiskTest {
           job(id, VolumeJobType.VOLUME_JOB_TYPE_MOVE)
               .setSpare(!id.equals("asked"))
               .setKeepOld(Times.proto(Duration.ofDays(1)));
-      var later = new VolumeStaging(store, _ -> false, "boot", () -> Instant.ofEpochSecond(id.length()));
+      var later =
+          new VolumeStaging(store, _ -> false, "boot", () -> Instant.ofEpochSecond(id.length()));
       later.seal(move.build());
       later.retire(VolumeOrder.newBuilder().setJob(move).build());
     }

@@ -239,7 +239,11 @@ class VolumeStagingTest {
 
   /// Makes the copies of a standby, each with a part that does not belong there.
   private Path standby() throws IOException {
-    var copies = staging.standbys().directory(VolumeJob.newBuilder().setId("f").setStandbyId("standby1").build()).resolve("volumes");
+    var copies =
+        staging
+            .standbys()
+            .directory(VolumeJob.newBuilder().setId("f").setStandbyId("standby1").build())
+            .resolve("volumes");
     for (var name : NAMES) {
       var data = Files.createDirectories(copies.resolve(name).resolve("_data"));
       Files.writeString(data.resolve("f"), "new");

@@ -30,6 +30,7 @@ record RowJudge(Optional<Duration> outageMax, Set<String> withData) {
       Set.of("one-replica", "one-node", "pinned", "no-restart", "no-health-check");
 
   /// Those that only a long absence sets off. A failover takes longer than a stall or a cut lasts.
+  /// A stack that has recovered without the node and without a person needs none.
   private static final Set<String> OF_HELD_NODE = Set.of("no-standby", "no-failover");
 
   private record Finding(Verdict verdict, String why) {}
@@ -115,19 +116,19 @@ record RowJudge(Optional<Duration> outageMax, Set<String> withData) {
   }
 
   private List<WeakPoint> relevant(Measurement seen) {
-    var fault = seen.step().fault();
     var services = seen.hit().stream().map(Place::service).toList();
     var untold = !person(seen).isEmpty() && seen.told().isEmpty();
     return seen.weakPoints().stream()
         .filter(
             point ->
                 services.contains(point.service())
-                    ? mends(fault, point)
+                    ? mends(seen, point)
                     : untold && point.kind().equals("no-alerts"))
         .toList();
   }
 
-  private boolean mends(DrillFault fault, WeakPoint point) {
+  private boolean mends(Measurement seen, WeakPoint point) {
+    var fault = seen.step().fault();
     var kind = point.kind();
     if (kind.equals("no-health-check") && withData.contains(point.service())) {
       // A health check only leads visitors to other replicas.
@@ -135,7 +136,8 @@ record RowJudge(Optional<Duration> outageMax, Set<String> withData) {
     }
     return fault == DrillFault.TASK_KILL
         ? OF_TASK.contains(kind)
-        : OF_NODE.contains(kind) || (fault.isHeld() && OF_HELD_NODE.contains(kind));
+        : OF_NODE.contains(kind)
+            || (fault.isHeld() && !person(seen).isEmpty() && OF_HELD_NODE.contains(kind));
   }
 
   private List<String> advice(Measurement seen, List<WeakPoint> points) {

@@ -78,8 +78,10 @@ final class RowJudgeTest {
     assertThat(new Seen(TASK_KILL, "web", 0).by(ANY).compose()).isEmpty();
     assertThat(new Seen(TASK_KILL, "web", 6).by(ANY).compose()).containsExactly("replicas: 2");
     assertThat(new Seen(TASK_KILL, "db", 6).by(ANY).compose()).containsExactly("delay: 1s");
-    assertThat(new Seen(DrillFault.DRAIN, "db", 40).by(ANY).compose())
-        .containsExactly("standby: {}");
+    var drained = new Seen(DrillFault.DRAIN, "db", 4);
+    assertThat(drained.by(ANY).compose()).isEmpty();
+    drained.stranded = true;
+    assertThat(drained.by(ANY).compose()).containsExactly("standby: {}");
     var stalled = new Seen(STALL, "db", 4).by(ANY);
     assertThat(stalled.verdict()).isEqualTo(Verdict.BAD);
     assertThat(stalled.compose()).isEmpty();

@@ -136,6 +136,9 @@ final class VolumeWeakPoints {
         new StringBuilder(
             "The standby gets a copy every %s. A failover loses the writes since the last copy, even acknowledged ones."
                 .formatted(format(StandbySettings.withDefaults(standby).getEvery())));
+    if (Defaults.replicas(service.spec) > 1) {
+      advice.append(" Replicas that replicate their data themselves must not get a standby.");
+    }
     StandbyRules.warnings(service.state, service.spec.toBuilder().setStandby(standby).build())
         .forEach(warning -> advice.append(" Note that ").append(warning).append('.'));
     return point

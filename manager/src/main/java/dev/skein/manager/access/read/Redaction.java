@@ -106,7 +106,7 @@ public final class Redaction {
           VolumeBackupConfig repository schedule timezone include
           VolumeClaim service volume
           NextStandby id node_id base_id
-          VolumeJob base_id predates disk outside
+          VolumeJob base_id predates disk
           VolumeJob volumes source_node_id target_node_id origin backup_service task_id
           VolumeOptions seed_image
           ProjectBind path service

@@ -75,7 +75,7 @@ final class AllowedFields {
           ServiceMode replicated global replicated_job global_job
           ServiceSpec name labels task_template mode update_config rollback_config endpoint_spec
           ServiceSpec max_unavailable volume_roaming autoscale schedule aliases shipped_from routes
-          ServiceSpec volume_backup standby
+          ServiceSpec volume_backup standby volume_together
           SpreadPreference spread_descriptor
           StandbyConfig every failover failover_after max_age freeze_limit
           TaskSpec container_spec resources restart_policy placement log_driver force_update networks
@@ -89,7 +89,7 @@ final class AllowedFields {
           VmSpec cpus memory_bytes firmware disk_bus network_card machine_type cpu_model ssh_keys
           VmSpec user_data image_labels tpm secure_boot boot_cdrom card_names
           VolumeBackupConfig repository schedule timezone consistency command pause_limit
-          VolumeBackupConfig keep_last keep_daily keep_weekly keep_monthly
+          VolumeBackupConfig keep_last keep_daily keep_weekly keep_monthly include
           VolumeOptions no_copy labels driver_config subpath seed_image disk_bytes project_bind
           ProjectBind path service
           """);

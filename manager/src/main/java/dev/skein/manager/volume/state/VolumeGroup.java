@@ -230,7 +230,8 @@ public record VolumeGroup(
           for (var source : sources(service, task, List.of(node))) {
             add(service, source, task.getSlot(), true, task);
           }
-          if (isForBackups && task.getSlot() > 0 && task.getStatus().hasContainerStatus()) {
+          var hasMounted = TaskStates.isRunning(task) || task.getStatus().hasContainerStatus();
+          if (isForBackups && task.getSlot() > 0 && hasMounted) {
             OutsideMount.included(service.getSpec())
                 .forEach(mount -> add(service, mount.source(), task.getSlot(), true, task));
           }

@@ -6,6 +6,7 @@ import static java.time.Duration.ofHours;
 import static java.time.Duration.ofMinutes;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.World;
@@ -155,7 +156,7 @@ class VolumeBackupPlannerTest {
   }
 
   @Test
-  void aNodeWithoutResticFailsEachTimeOnce() {
+  void aNodeWithoutResticFailsEachTimeAndEachRetry() {
     world.node(
         "z",
         node ->
@@ -164,7 +165,9 @@ class VolumeBackupPlannerTest {
                     .removeCapabilities(node.getDescription().getCapabilitiesCount() - 1)));
     world.create(hourly("db", "data")).create(stateful("plain", "files")).work().pass(ofHours(2));
 
-    assertThat(jobs()).hasSize(2);
+    assertThat(jobs())
+        .map(job -> Times.instant(job.getCreatedAt()).toString().substring(11, 16))
+        .containsExactly("01:00", "01:02", "01:12", "02:00");
     assertThat(attention())
         .map(it -> it.replicas() + " " + it.health() + " " + it.problem())
         .containsExactly(

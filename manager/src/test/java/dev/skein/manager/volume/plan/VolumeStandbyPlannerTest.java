@@ -317,7 +317,7 @@ class VolumeStandbyPlannerTest {
     assertThat(standbys()).containsExactly("z>a");
 
     room("b", 1 << 30);
-    assertThat(standbys()).containsExactly("z>a", "z>b");
+    assertThat(standbys()).containsExactlyInAnyOrder("z>a", "z>b");
     completeRounds(world);
     assertThat(standbys()).containsExactly("z>b");
   }

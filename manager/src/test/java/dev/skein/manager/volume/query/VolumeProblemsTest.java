@@ -138,7 +138,7 @@ class VolumeProblemsTest {
                 + " --node z\".");
     assertThat(series()).startsWith("service db state failed 1", last);
 
-    world.pass(ofHours(1));
+    world.pass(Duration.ofMinutes(2));
     end(VolumeJobPhase.VOLUME_JOB_PHASE_DONE, "");
     assertThat(bad()).isEmpty();
     world.nodeState("z", NodeState.NODE_STATE_DOWN).pass(ofHours(1));

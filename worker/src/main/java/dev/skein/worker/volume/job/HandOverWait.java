@@ -44,6 +44,8 @@ public final class HandOverWait {
         .toList();
   }
 
+  /// Takes the next look at the node.
+  ///
   /// @param connected whether the node has a session with the leader
   public boolean isOver(List<VolumeOrder> orders, Rounds rounds, boolean connected, Instant now) {
     var awaited = awaited(orders, rounds).toList();

@@ -127,7 +127,7 @@ public record MoveBench(SwarmUnderTest swarm, MoveMethods movers, List<String> l
     movers.shape(false);
   }
 
-  /// Prints the greatest anonymous memory of each daemon and of its rsync during a move.
+  /// Prints the greatest anonymous memory of each daemon during a move.
   private void memory(String volume, String what) throws Exception {
     var daemons = new TreeMap<String, ProcessHandle>();
     for (var node : swarm.nodes()) {
@@ -139,16 +139,7 @@ public record MoveBench(SwarmUnderTest swarm, MoveMethods movers, List<String> l
     var thread = Thread.ofPlatform().start(move);
     do {
       daemons.forEach(
-          (role, daemon) -> {
-            var programs =
-                daemon
-                    .descendants()
-                    .filter(child -> child.info().command().orElse("").endsWith("rsync"))
-                    .mapToLong(MoveBench::megabytes)
-                    .sum();
-            peaks.merge(role, megabytes(daemon), Math::max);
-            peaks.merge(role + "'s rsync", programs, Math::max);
-          });
+          (role, daemon) -> peaks.merge(role, megabytes(daemon), Math::max));
     } while (!thread.join(SAMPLE));
     Figures.print("move of " + what, "%.1f s; peak MB: %s".formatted(move.get(), peaks));
   }

@@ -10,14 +10,11 @@ import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.volume.store.VolumeInventory;
-import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
-import java.util.HashSet;
-import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -105,7 +102,7 @@ final class VolumeWatcher implements AutoCloseable {
       var before = names;
       var after = VolumeInventory.of(containers.volumes());
       names = after;
-      secondDisks = secondDisks(containers.volumes());
+      secondDisks = containers.volumes().roots().linked();
       var hasOtherRoom = measureRoom();
       return hasOtherRoom || !after.equals(before);
     } catch (IOException | UncheckedIOException e) {
@@ -117,15 +114,6 @@ final class VolumeWatcher implements AutoCloseable {
   /// Returns the roots on second disks that have volumes. Does not block.
   Set<Path> secondDisks() {
     return secondDisks;
-  }
-
-  private static Set<Path> secondDisks(VolumeStore store) throws IOException {
-    var roots = new HashSet<Path>();
-    for (var name : store.roots().all().size() == 1 ? List.<String>of() : store.names()) {
-      roots.add(store.roots().of(name));
-    }
-    roots.remove(store.roots().main());
-    return roots;
   }
 
   /// Each new figure is a commit, so the figure follows only large changes, and it leaves 0 only

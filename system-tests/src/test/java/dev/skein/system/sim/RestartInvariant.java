@@ -15,6 +15,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -29,6 +30,13 @@ final class RestartInvariant {
 
   /// The nodes that were drained since they were last ready. A drain ends the wait for a restart.
   private final Set<String> drained = new HashSet<>();
+
+  private final Set<String> stoppedByHost = new HashSet<>();
+
+  /// Notes that a host has stopped these tasks in its shutdown, of which the leader may not hear.
+  void shutDown(Collection<String> tasks) {
+    stoppedByHost.addAll(tasks);
+  }
 
   /// @param isAwaited whether a node has nothing but a confirmed restart against it
   void check(Commit commit, Predicate<String> isAwaited) {
@@ -73,6 +81,7 @@ final class RestartInvariant {
     var old = then == null ? null : state.task(then.getId());
     require(
         old == null
+            || stoppedByHost.contains(old.getId())
             || !old.getNodeId().equals(placed.getNodeId())
             || (!TaskStates.isRunning(old)
                 && old.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN)

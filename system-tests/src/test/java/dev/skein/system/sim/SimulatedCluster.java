@@ -487,6 +487,10 @@ public final class SimulatedCluster {
     return machines;
   }
 
+  RestartInvariant restarts() {
+    return restarts;
+  }
+
   SimulatedStandbys standbys() {
     return standbys;
   }

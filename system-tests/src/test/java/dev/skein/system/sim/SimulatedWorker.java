@@ -330,6 +330,9 @@ final class SimulatedWorker {
     if (agent != null) {
       leases.prepareStop();
     }
+    if (!isConnected() || isCutOff() || knownLeader() != cluster.leader()) {
+      cluster.restarts().shutDown(running());
+    }
     on(new AgentEvent.ShutDown());
     powerOffOnceQuiet(time.now().plus(AgentCore.SHUTDOWN_DRAIN.multipliedBy(2)));
   }

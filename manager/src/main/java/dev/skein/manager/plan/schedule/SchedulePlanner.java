@@ -309,12 +309,15 @@ public final class SchedulePlanner implements Planner {
         explain(
             task,
             waiting
-                + " (%s); if it is lost, \"skein volume restore --lost %s\" restores the latest backup"
+                + " (%s); if it is lost, \"skein volume restore --lost %s\" %s"
                     .formatted(
                         state.node(home.node().getId()) == null
                             ? "the node was removed"
                             : "1 node not ready",
-                        NodeNames.of(home.node())));
+                        NodeNames.of(home.node()),
+                        NodePaths.isPath(volume)
+                            ? "says what its backups have"
+                            : "restores the latest backup"));
       } else if (state.node(home.node().getId()) == null) {
         explain(
             task,

@@ -9,6 +9,7 @@ import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.VolumeJobRules;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
+import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
@@ -112,6 +113,14 @@ final class RestorePlan {
   /// The groups whose replicas wait for the lost node of the request, or else for any.
   private static List<VolumeGroup> lostGroups(ClusterState state, RestoreVolumeRequest request)
       throws Rejection {
+    return lostNodes(state, request).stream()
+        .flatMap(node -> VolumeGroup.allOn(state, node.getId()).stream())
+        .filter(group -> !VolumeBackupStates.users(state, group).isEmpty())
+        .toList();
+  }
+
+  private static List<Node> lostNodes(ClusterState state, RestoreVolumeRequest request)
+      throws Rejection {
     var ref = request.getLostNode();
     var lost = VolumeClaimHolders.of(state).stream().filter(NodeStates::isDown).toList();
     if (!ref.isEmpty()) {
@@ -128,10 +137,7 @@ final class RestorePlan {
             ref);
       }
     }
-    return lost.stream()
-        .flatMap(node -> VolumeGroup.allOn(state, node.getId()).stream())
-        .filter(group -> !VolumeBackupStates.users(state, group).isEmpty())
-        .toList();
+    return lost;
   }
 
   private void restoreLost(@Nullable Node to) throws Rejection {
@@ -145,6 +151,33 @@ final class RestorePlan {
         problems.add(
             "%s must keep waiting for node %s: %s"
                 .formatted(replicas(group), name(group.nodeId()), refused.getMessage()));
+      }
+    }
+    for (var node : lostNodes(state, request)) {
+      node.getVolumeClaimsList().forEach(claim -> notePath(node, claim));
+    }
+  }
+
+  /// A restore writes to no path, so the user must hear of each that a lost replica wrote to.
+  private void notePath(Node lost, VolumeClaim claim) {
+    var service = state.serviceByName(claim.getService());
+    for (var mount :
+        service == null ? List.<OutsideMount>of() : OutsideMount.of(service.getSpec())) {
+      if (service == null || !mount.path().equals(claim.getVolume())) {
+        continue;
+      }
+      for (var slot : claim.getSlotsList()) {
+        var start =
+            "%s.%d had data in %s of node %s"
+                .formatted(claim.getService(), slot, mount.describe(), NodeNames.of(lost));
+        if (OutsideMount.isIncluded(service.getSpec(), mount.target())) {
+          var named = claim.toBuilder().setVolume(mount.source()).build();
+          problems.add(
+              "%s, and a restore writes to no path: run \"skein volume restore %s --to NODE\", and mount that volume in its place"
+                  .formatted(start, VolumeGroup.name(state, lost.getId(), named, slot)));
+        } else {
+          warnings.add(start + ", which its backups do not include");
+        }
       }
     }
   }

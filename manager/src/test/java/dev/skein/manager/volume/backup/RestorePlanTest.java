@@ -183,6 +183,33 @@ class RestorePlanTest {
   }
 
   @Test
+  void theLostPathsOfAReplicaAreNamed() throws Exception {
+    var spec = stateful("db");
+    var container = spec.getTaskTemplateBuilder().getContainerSpecBuilder();
+    container.addMountsBuilder().setSource("/srv/pg").setTarget("/data");
+    container.addMountsBuilder().setSource("/srv/log").setTarget("/log");
+    spec.getVolumeBackupBuilder().setRepository("nas").addInclude("/data");
+    world.create(spec).work();
+    world.node(
+        "z",
+        node -> {
+          for (var path : List.of("/srv/log", "/srv/pg")) {
+            node.addVolumeClaimsBuilder().setService("db").setVolume(path).addSlots(1);
+          }
+          return node;
+        });
+    world.nodeState("z", NodeState.NODE_STATE_DOWN);
+
+    var plan = plan("lost_node: 'z'");
+
+    assertThat(plan.problems)
+        .singleElement()
+        .asString()
+        .contains("/srv/pg", "skein volume restore db.1-data --to NODE");
+    assertThat(plan.warnings).singleElement().asString().contains("/srv/log", "do not include");
+  }
+
+  @Test
   void equallyNamedVolumesOfOtherReplicasAreNotGuessed() throws Exception {
     disk("a", "data");
     disk("z", "data");

@@ -12,6 +12,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /// The directories that hold a node's volumes: the main one in the data root, and one on each
@@ -70,6 +71,16 @@ public record VolumeRoots(Path main) {
               .formatted(disk, root));
     }
     return root;
+  }
+
+  /// Returns the roots on second disks that have volumes, mounted or not.
+  public Set<Path> linked() throws IOException {
+    var roots = new HashSet<Path>();
+    for (var name : all().size() == 1 ? List.<String>of() : VolumeStore.entries(main)) {
+      roots.add(of(name));
+    }
+    roots.remove(main);
+    return roots;
   }
 
   /// Returns the first root that has one of these relative paths.

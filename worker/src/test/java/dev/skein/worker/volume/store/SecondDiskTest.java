@@ -94,6 +94,10 @@ class SecondDiskTest {
     assertThatIOException()
         .isThrownBy(() -> store.create(CreateVolumeRequest.newBuilder().setName("db").build()))
         .withMessageContaining("mount its disk");
+    assertThat(store.roots().linked())
+        .as("the node goes on checking the disk")
+        .singleElement()
+        .matches(root -> root.startsWith(disk));
   }
 
   @Test

@@ -47,6 +47,6 @@ public final class SecondDiskChecks {
 
   private static NodeCondition named(NodeCondition condition, Path root) {
     var message = condition.getMessage().replace("its disk", "its disk with " + root);
-    return condition.toBuilder().setMessage(message).build();
+    return condition.toBuilder().setMessage(message).setSecondDisk(true).build();
   }
 }

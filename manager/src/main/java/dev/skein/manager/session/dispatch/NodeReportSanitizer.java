@@ -151,9 +151,12 @@ record NodeReportSanitizer(ReportSanitizer intake) {
           .map(
               each ->
                   NodeConditions.of(
-                      part,
-                      each.getReason(),
-                      intake.line("condition", each.getMessage(), ReportSanitizer.WORD_CHARS)))
+                          part,
+                          each.getReason(),
+                          intake.line("condition", each.getMessage(), ReportSanitizer.WORD_CHARS))
+                      .toBuilder()
+                      .setSecondDisk(each.getSecondDisk())
+                      .build())
           .ifPresent(taken::addConditions);
     }
     return taken.build();

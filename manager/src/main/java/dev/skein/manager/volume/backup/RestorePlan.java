@@ -161,9 +161,11 @@ final class RestorePlan {
   /// A restore writes to no path, so the user must hear of each that a lost replica wrote to.
   private void notePath(Node lost, VolumeClaim claim) {
     var service = state.serviceByName(claim.getService());
-    for (var mount :
-        service == null ? List.<OutsideMount>of() : OutsideMount.of(service.getSpec())) {
-      if (service == null || !mount.path().equals(claim.getVolume())) {
+    if (service == null) {
+      return;
+    }
+    for (var mount : OutsideMount.of(service.getSpec())) {
+      if (!mount.path().equals(claim.getVolume())) {
         continue;
       }
       for (var slot : claim.getSlotsList()) {

@@ -18,6 +18,7 @@ import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeCondition;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
@@ -210,6 +211,9 @@ public final class FailoverRules {
     if (Reboots.isAtWork(state, nodeId)) {
       return "the node is being rebooted";
     }
+    if (isOnSoundDisk(state, standby)) {
+      return "the disk that has failed does not hold the volume";
+    }
     if (!standby.getPredates().isEmpty()) {
       return StandbySuccession.OUTDATED;
     }
@@ -234,6 +238,18 @@ public final class FailoverRules {
     return DrainMovePlanner.isGivenUp(failures)
         ? "its last failover has failed: " + failures.getLast().getMessage()
         : null;
+  }
+
+  /// Whether the owner's only fault is a second disk, and the volumes are in its data root.
+  private static boolean isOnSoundDisk(ClusterState state, VolumeJob standby) {
+    var owner = state.node(standby.getSourceNodeId());
+    return owner != null
+        && NodeStates.isReady(owner)
+        && standby.getDisk().isEmpty()
+        && NodeConditions.failsReplicas(owner)
+        && NodeConditions.acute(owner).stream()
+            .filter(NodeConditions::failsReplicas)
+            .allMatch(NodeCondition::getSecondDisk);
   }
 
   /// Returns the end of the wait for the standby's lost owner, or of the pause after a failure.

@@ -56,7 +56,9 @@ public record StandbyProblems(ClusterState state, Instant now) {
     }
     return VolumeStandbys.all(state).stream()
         .filter(job -> job.hasRound() && job.getClaimsCount() > 0)
-        .filter(job -> state.managers().contains(state.node(job.getTargetNodeId())))
+        .filter(
+            job ->
+                state.managers().stream().anyMatch(it -> it.getId().equals(job.getTargetNodeId())))
         .map(this::freezeRisk);
   }
 

@@ -301,6 +301,25 @@ class FailoverTest {
   }
 
   @Test
+  void aSecondDiskThatFailsCostsAVolumeOnAnotherDiskNoWrite() {
+    var failed = NodeConditions.of(NodePart.NODE_PART_DISK, NodeAilment.NODE_AILMENT_FAILS, "gone");
+    world.node(
+        "z",
+        it -> {
+          it.getDescriptionBuilder()
+              .getChecksBuilder()
+              .addConditions(failed.toBuilder().setSecondDisk(true));
+          return it;
+        });
+
+    world.work().pass(DELAY.multipliedBy(2));
+
+    assertThat(VolumeJobs.unfinished(world.state())).noneMatch(StandbySettings::isFailover);
+    assertThat(FailoverRules.whyNotAutomatic(world.state(), "z", "data", world.now()))
+        .contains("does not hold the volume");
+  }
+
+  @Test
   void aDiskThatRecoversBeforeTheSwitchKeepsItsReplica() {
     disk("z", NodeAilment.NODE_AILMENT_HANGS);
     world.pass(DELAY);

@@ -138,8 +138,7 @@ public record MoveBench(SwarmUnderTest swarm, MoveMethods movers, List<String> l
     var move = new FutureTask<>(() -> movers.move(volume));
     var thread = Thread.ofPlatform().start(move);
     do {
-      daemons.forEach(
-          (role, daemon) -> peaks.merge(role, megabytes(daemon), Math::max));
+      daemons.forEach((role, daemon) -> peaks.merge(role, megabytes(daemon), Math::max));
     } while (!thread.join(SAMPLE));
     Figures.print("move of " + what, "%.1f s; peak MB: %s".formatted(move.get(), peaks));
   }

@@ -185,7 +185,7 @@ public final class VolumeBackupRules {
                     OutsideMount.of(spec).equals(OutsideMount.included(spec))
                         ? ""
                         : ", or name its target in x-skein.backup.include or with"
-                              + " --backup-include"));
+                            + " --backup-include"));
   }
 
   /// Describes the service's writable mounts that checkpoints omit.

@@ -189,7 +189,7 @@ class XfsRoundTest {
   }
 
   @Test
-  @ReleaseOnly(cheaper = "XfsRoundTest#neitherSideTakesTheReserveOfItsDisk")
+  @ReleaseOnly(cheaper = "XfsRoundTest#aFirstRoundLeavesTheReserveOfTheStandbysDisk")
   void theStandbyLeavesInodesFree() throws Exception {
     Programs.output("mount", "-t", "tmpfs", "-o", "nr_inodes=3000", "tmpfs", disk.toString());
     try {

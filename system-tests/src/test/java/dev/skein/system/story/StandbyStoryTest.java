@@ -241,7 +241,7 @@ final class StandbyStoryTest {
     assertThat(rows(first).subList(0, before.size())).isEqualTo(before);
     assertThat(skein("volume ls --cluster")).containsPattern(second + ", [0-9]+s old");
     Standbys.awaitCaughtUp(cli, VOLUME, second.name());
-    assertThat(oldCopies()).isEqualTo(oldCopies);
+    assertThat(oldCopies()).containsAll(oldCopies).hasSize(oldCopies.size() + 1);
     skein("node update --availability active " + second);
   }
 

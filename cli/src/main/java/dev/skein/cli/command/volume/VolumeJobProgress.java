@@ -185,8 +185,7 @@ public final class VolumeJobProgress {
   private void sayOldCopies(VolumeJobStatus status) {
     var job = status.getJob();
     if (status.getNextStandby().equals(status.getSource())) {
-      say("The copy on %s is the standby now.".formatted(status.getSource()));
-      return;
+      say("The standby is on %s now.".formatted(status.getSource()));
     }
     if (!hasRetired(job)) {
       say("Node %s retires its old copy as soon as it can.".formatted(status.getSource()));

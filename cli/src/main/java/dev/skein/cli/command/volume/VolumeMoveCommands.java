@@ -55,7 +55,7 @@ public final class VolumeMoveCommands {
             Flag.of(
                     "keep-old",
                     "duration",
-                    "How long the old copy stays; without this option it may become the standby",
+                    "How long the old copy stays",
                     GoDuration::parseWithDays)
                 .byDefault("24h"),
             Flag.bool("verify-all", "Compare all files' checksums while the tasks are stopped"),

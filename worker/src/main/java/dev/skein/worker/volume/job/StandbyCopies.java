@@ -3,10 +3,15 @@ package dev.skein.worker.volume.job;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeProgress;
+import dev.skein.worker.volume.standby.LocalRound;
 import dev.skein.worker.volume.standby.StandbyCopy;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.InstantSource;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -28,10 +33,23 @@ record StandbyCopies(VolumeStaging staging) {
     return copy.round();
   }
 
-  /// A standby whose base has gone begins with a full copy.
-  void inherit(VolumeJob job) throws IOException {
+  /// An old copy that is not spare stays, unless a failover needs it. A standby whose base has gone
+  /// begins with a full copy.
+  void inherit(VolumeJob job, InstantSource clock, Consumer<VolumeProgress> progress)
+      throws IOException, InterruptedException {
     var copy = copy(job);
-    if (copy.round() == null && staging.standbys().inherit(job, copy.volumes())) {
+    if (copy.round() != null) {
+      return;
+    }
+    var base = staging.standbys().base(job);
+    if (!StandbySettings.isFailover(job) && staging.standbys().mustStay(base, job)) {
+      var duplicate = directory(job).resolve("duplicate");
+      StandbyCopy.delete(duplicate);
+      Files.createDirectories(duplicate);
+      var _ = new LocalRound(base, job.getVolumesList(), duplicate, clock).copy(null, progress);
+      base = duplicate;
+    }
+    if (staging.standbys().inherit(job, base, copy.volumes())) {
       copy.adopt();
     }
   }

@@ -80,7 +80,7 @@ public final class InactiveCopies {
     return VolumeStore.entries(directory).stream().filter(Mounts::isName).toList();
   }
 
-  private static RetiredVolume times(Path directory) {
+  static RetiredVolume times(Path directory) {
     try {
       return RetiredVolume.parseFrom(ChecksummedFile.read(directory.resolve(KEPT)));
     } catch (IOException e) {

@@ -85,13 +85,21 @@ public final class StandbyDirectories {
     return new ReusableCopies(staging, disk);
   }
 
-  /// Moves the old copies of the job's base into a standby's directory.
+  /// Returns the directory of the old copies that the job's base has left.
+  public Path base(VolumeJob job) throws IOException {
+    Mounts.checkName(job.getBaseId());
+    return staging.targetRoot(job).resolve(InactiveCopies.RETIRED).resolve(job.getBaseId());
+  }
+
+  /// Whether a [#base] has the job's volumes, and is not spare.
+  public boolean mustStay(Path base, VolumeJob job) {
+    return hasVolumes(base, job) && !InactiveCopies.times(base).getSpare();
+  }
+
+  /// Moves a [#base], or a duplicate of it, into a standby's directory.
   ///
   /// @return whether that directory has all of the job's volumes, and they are on the disk
-  public boolean inherit(VolumeJob job, Path copies) throws IOException {
-    Mounts.checkName(job.getBaseId());
-    var base =
-        store.roots().around(copies).resolve(InactiveCopies.RETIRED).resolve(job.getBaseId());
+  public boolean inherit(VolumeJob job, Path base, Path copies) throws IOException {
     if (hasVolumes(base, job)) {
       disk.erase(copies);
       disk.makeDirectory(Objects.requireNonNull(copies.getParent()));

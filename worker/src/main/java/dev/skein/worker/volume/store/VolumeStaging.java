@@ -385,7 +385,10 @@ public final class VolumeStaging {
     var times = RetiredVolume.newBuilder().setRetiredAt(Times.timestamp(now));
     if (job.hasKeepOld()) {
       times.setExpiresAt(Times.timestamp(now.plus(Times.duration(job.getKeepOld()))));
-      times.setSpare(job.getSpare());
+      // Users may count on the old copy of a move, unless the leader has made it for a failing
+      // node.
+      var isMove = job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE;
+      times.setSpare(job.getSpare() && !(isMove && job.getCause().isEmpty()));
     }
     disk.write(copies.resolve(InactiveCopies.KEPT), times.build().toByteArray());
   }

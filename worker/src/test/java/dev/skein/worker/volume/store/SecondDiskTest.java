@@ -108,7 +108,8 @@ class SecondDiskTest {
       Files.write(create(disk).resolveSibling("volume"), description);
       var move =
           job(id, VolumeJobType.VOLUME_JOB_TYPE_MOVE)
-              .setSpare(!id.equals("asked"))
+              .setSpare(true)
+              .setCause(id.equals("asked") ? "" : "its machine shuts down")
               .setKeepOld(Times.proto(Duration.ofDays(1)));
       var later =
           new VolumeStaging(store, _ -> false, "boot", () -> Instant.ofEpochSecond(id.length()));

@@ -27,7 +27,7 @@ class ChoreAndFaultTest {
         }
         var run = new ChoreAndFault(SEED + Math.abs((long) pair.hashCode()));
         if (System.getenv().containsKey("TRACE")) {
-          run.trace(System.out::println);
+          run.trace(IO::println);
         }
         try {
           run.run(chore, fault, moment.equals("during"));

@@ -7,6 +7,7 @@ import dev.skein.manager.service.restart.RestartPlanner;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.route.Routes;
 import dev.skein.model.service.Defaults;
@@ -112,8 +113,13 @@ final class CommitInvariants {
   }
 
   private static void onlyWhatIsOverIsRemoved(Task task, ClusterState before) {
+    // The commit that ends a failover's wait for the fence may also remove the fenced task.
+    var isTaken =
+        VolumeJobs.takingFrom(before, task.getNodeId())
+            .filter(job -> !VolumeJobs.isBeforeSwitch(job))
+            .anyMatch(job -> VolumeJobs.concerns(before, job, task));
     require(
-        !SlotHistory.mayStillRun(task, before) || changedLately(task, before),
+        !SlotHistory.mayStillRun(task, before) || isTaken || changedLately(task, before),
         "task %s was removed while %s and desired %s",
         task.getId(),
         task.getStatus().getState(),

@@ -107,7 +107,7 @@ final class SimulatedLeases {
   /// Gets and grants long leases from now on.
   void prepareStop() {
     stopping = true;
-    Map.copyOf(leases).forEach((id, lease) -> perform(id, lease.prepareStop(now())));
+    new TreeMap<>(leases).forEach((id, lease) -> perform(id, lease.prepareStop(now())));
   }
 
   /// Whether all long leases are in force.

@@ -11,7 +11,8 @@ enum StandbyMutation {
   AN_OLD_LEADER_GRANTS_WITHOUT_A_QUORUM(StandbyInvariant.TWO_COPIES),
   THE_WATCHDOG_DIES_WITH_ITS_DAEMON(StandbyInvariant.TWO_COPIES),
   A_TAKEOVER_FORGETS_THE_LONG_LEASE(StandbyInvariant.TWO_COPIES),
-  A_NEW_OWNER_TAKES_NO_LEASE(StandbyInvariant.TWO_COPIES),
+  /// Its tasks are fenced when it learns of the lease, if they have not outlived it.
+  A_NEW_OWNER_TAKES_NO_LEASE(StandbyInvariant.TWO_COPIES, StandbyInvariant.NEEDLESS_FENCE),
   A_ROUND_FREEZES_NO_TASK(StandbyInvariant.MIXED),
   /// The standby then has the round in some of its volumes, or in none.
   AN_INTERRUPTED_ROUND_IS_NOT_APPLIED_AGAIN(StandbyInvariant.MIXED, StandbyInvariant.STALE),

@@ -43,9 +43,9 @@ record StandbyCopies(VolumeStaging staging) {
     }
     var base = staging.standbys().base(job);
     if (!StandbySettings.isFailover(job) && staging.standbys().mustStay(base, job)) {
-      var duplicate = directory(job).resolve("duplicate");
+      var duplicate = Files.createDirectories(directory(job)).resolve("duplicate");
       StandbyCopy.delete(duplicate);
-      Files.createDirectories(duplicate);
+      Files.createDirectory(duplicate);
       var _ = new LocalRound(base, job.getVolumesList(), duplicate, clock).copy(null, progress);
       base = duplicate;
     }

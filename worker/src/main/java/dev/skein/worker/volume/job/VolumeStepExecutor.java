@@ -7,7 +7,6 @@ import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.proto.v1.VolumeReport;
 import java.io.IOException;
-import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.Map;
 import java.util.Objects;
@@ -76,7 +75,7 @@ final class VolumeStepExecutor {
       case COMMIT -> standbys.commit(job);
       case FORGET -> leases.forget(job);
       case SHELVE -> standbys.shelve(job);
-      case INHERIT -> standbys.inherit(job, InstantSource.system(), progress);
+      case INHERIT -> standbys.inherit(job, parts.clock(), progress);
       case HOLD -> leases.hold(StandbySteps.next(order));
       case REFUSE -> {
         return new VolumeJobEvent.Refused(leases.refuse(order));

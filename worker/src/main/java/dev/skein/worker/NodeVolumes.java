@@ -187,7 +187,7 @@ final class NodeVolumes implements AutoCloseable {
       case MANAGERS -> guard.setRestoreIndex(message.getManagers().getRestoreIndex());
       case ACCEPTED -> watcher.wake();
       case VOLUME_ORDERS -> {
-        site.follow(message.getVolumeOrders());
+        site.follow(leases.withPorts(message.getVolumeOrders()));
         images.follow(message.getVolumeOrders());
       }
       case VOLUME_QUESTION -> ask(message.getVolumeQuestion());

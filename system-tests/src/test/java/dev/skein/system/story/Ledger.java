@@ -94,15 +94,20 @@ final class Ledger {
 
   /// Fails unless the same task goes on writing, no byte is lost, and a standby follows.
   void requireGoesOn() throws Exception {
+    requireWrites();
+    if (hasStandby) {
+      Standbys.awaitCaughtUp(manager.cli(), "ledger", other.name());
+    }
+  }
+
+  /// Fails unless the same task goes on writing, and no byte is lost.
+  void requireWrites() throws Exception {
     seen = awaitRows(file("rows"));
     Await.soon(
         "the ledger grows on " + owner.name(),
         () -> assertThat(Files.size(file("rows"))).isGreaterThan(seen.length()));
     assertThat(file("archive")).hasBinaryContent(archive);
     assertThat(awaitTask()).isEqualTo(task);
-    if (hasStandby) {
-      Standbys.awaitCaughtUp(manager.cli(), "ledger", other.name());
-    }
   }
 
   private String awaitRows(Path file) throws Exception {

@@ -18,7 +18,9 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -55,6 +57,9 @@ final class UpgradeStoryTest {
 
   /// Null until the cluster's level has volumes.
   private static @Nullable Ledger ledger;
+
+  /// The nodes that have been rolled to this build.
+  private static final Set<TestNode> upgraded = new HashSet<>();
 
   private final Path earlier = Path.of(System.getenv("SKEIN_EARLIER"));
   private final Path current = Launcher.script();
@@ -216,8 +221,12 @@ final class UpgradeStoryTest {
         restart(node, program);
         CLUSTER.awaitReady(4, 3);
         writers.awaitMore(20, SOON);
-        if (ledger != null) {
+        var _ = program.equals(current) ? upgraded.add(node) : upgraded.remove(node);
+        if (ledger != null && (upgraded.contains(first) || upgraded.contains(worker))) {
           ledger.requireGoesOn();
+        } else if (ledger != null) {
+          // Between two earlier nodes, a new leader may never learn the owner's port.
+          ledger.requireWrites();
         }
       }
       writers.stop();

@@ -217,7 +217,7 @@ public final class Agent implements AutoCloseable {
 
   /// Sends a message that does not concern the core; dropped without an accepted session.
   public void send(AgentMessage message) {
-    link.session().filter(_ -> link.isConnected()).ifPresent(open -> open.send(message));
+    link.send(message);
   }
 
   /// Stops every task because the node leaves the cluster. New tasks are refused from now on.

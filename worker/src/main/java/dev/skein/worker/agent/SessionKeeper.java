@@ -48,6 +48,9 @@ final class SessionKeeper {
   private boolean isCopy;
   private volatile @Nullable ManagerSession session;
 
+  /// The latest session in which a manager has spoken. It drops messages once it is over.
+  private volatile @Nullable ManagerSession answered;
+
   /// The time between heartbeats; null until a manager has accepted the session.
   private volatile @Nullable Duration period;
 
@@ -96,6 +99,16 @@ final class SessionKeeper {
     return period != null;
   }
 
+  /// Sends a message, or drops it unless a manager has answered the hello. A reply to the manager's
+  /// first messages may come before [#accepted], because the core takes its events in batches.
+  /// Thread-safe.
+  void send(AgentMessage message) {
+    var open = answered;
+    if (open != null) {
+      open.send(message);
+    }
+  }
+
   /// Returns the time of the next [#connect], or null while a session is open.
   @Nullable Instant connectAt() {
     return session == null ? connectAt : null;
@@ -139,6 +152,7 @@ final class SessionKeeper {
           () -> {
             var open = own;
             if (open != null && open == session) {
+              answered = open;
               listener.received(message, open);
               open.taken();
             }

@@ -14,6 +14,7 @@ import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -38,16 +39,8 @@ final class SessionKeeperTest {
         InProcessServerBuilder.forName(name).directExecutor().addService(new Leader()).build();
     server.start();
     var channel = InProcessChannelBuilder.forName(name).directExecutor().build();
-    var config =
-        new AgentConfig(
-            "w1",
-            "127.0.0.1",
-            List.of(name),
-            InstantSource.system(),
-            nanos::get,
-            new Random(1),
-            Thread.ofVirtual().factory());
-    var keeper = new SessionKeeper(config, _ -> channel, List.of(), Runnable::run, new Ending());
+    var keeper =
+        new SessionKeeper(config(name), _ -> channel, List.of(), Runnable::run, new Ending());
     try {
       keeper.connect(AgentMessage.getDefaultInstance());
       keeper.accepted("one", PERIOD);
@@ -60,6 +53,42 @@ final class SessionKeeperTest {
       channel.shutdownNow();
       server.shutdownNow();
     }
+  }
+
+  @Test
+  void aReplyToTheFirstMessageIsSentBeforeTheCoreHasTakenTheAcceptance() throws Exception {
+    var name = InProcessServerBuilder.generateName();
+    var server =
+        InProcessServerBuilder.forName(name).directExecutor().addService(new Leader()).build();
+    server.start();
+    var channel = InProcessChannelBuilder.forName(name).directExecutor().build();
+    var jobs = new ArrayList<Runnable>();
+    var keeper = new SessionKeeper(config(name), _ -> channel, List.of(), jobs::add, new Ending());
+    try {
+      keeper.connect(AgentMessage.getDefaultInstance());
+      keeper.send(AgentMessage.getDefaultInstance());
+      assertThat(nanos).as("only the hello").hasValue(PERIOD.toNanos());
+
+      jobs.forEach(Runnable::run);
+      keeper.send(AgentMessage.getDefaultInstance());
+
+      assertThat(keeper.isConnected()).isFalse();
+      assertThat(nanos).hasValue(2 * PERIOD.toNanos());
+    } finally {
+      channel.shutdownNow();
+      server.shutdownNow();
+    }
+  }
+
+  private AgentConfig config(String manager) {
+    return new AgentConfig(
+        "w1",
+        "127.0.0.1",
+        List.of(manager),
+        InstantSource.system(),
+        nanos::get,
+        new Random(1),
+        Thread.ofVirtual().factory());
   }
 
   @Test

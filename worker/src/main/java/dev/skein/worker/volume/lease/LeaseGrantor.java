@@ -155,7 +155,7 @@ final class LeaseGrantor implements AutoCloseable {
     }
   }
 
-  private StandbyPromise promise(String id) {
+  StandbyPromise promise(String id) {
     return closed ? StandbyPromise.NONE : promises.getOrDefault(id, StandbyPromise.NONE);
   }
 

@@ -3,6 +3,7 @@ package dev.skein.worker.volume.lease;
 import dev.skein.host.process.ProcFs;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
+import dev.skein.proto.v1.VolumeOrders;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.transfer.NodeTransfers;
@@ -93,6 +94,15 @@ public final class NodeLeases implements StandbyLeases, AutoCloseable {
               + " back in a few seconds",
           String.join(", ", lacking));
     }
+  }
+
+  /// Completes the orders for this node's standbys: see [StandbyPromise#withPort]. Doesn't block.
+  public VolumeOrders withPorts(VolumeOrders orders) {
+    var completed = orders.toBuilder().clearOrders();
+    for (var order : orders.getOrdersList()) {
+      completed.addOrders(grantor.promise(order.getJob().getId()).withPort(order));
+    }
+    return completed.build();
   }
 
   static long now() {

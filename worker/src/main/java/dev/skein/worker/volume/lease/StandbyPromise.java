@@ -1,6 +1,7 @@
 package dev.skein.worker.volume.lease;
 
 import dev.skein.model.volume.StandbySettings;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.LeaseTerm;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.Peer;
@@ -31,6 +32,14 @@ public record StandbyPromise(PromisedLease record, long extendedAt) {
             .setAddr(standby.getSourceAddr())
             .setPort(standby.getSourcePort());
     return with(record.toBuilder().setOwner(owner));
+  }
+
+  /// Gives an order the owner's last port, if it has none. A new leader knows the port only from
+  /// the owner's report, which owners below [Feature#FEATURE_MEANINGS] may fail to send.
+  VolumeOrder withPort(VolumeOrder standby) {
+    return standby.getSourcePort() == 0 && record.hasOwner()
+        ? standby.toBuilder().setSourcePort(record.getOwner().getPort()).build()
+        : standby;
   }
 
   /// Takes the long leases into account that leaders have granted. If there is a new one, requests

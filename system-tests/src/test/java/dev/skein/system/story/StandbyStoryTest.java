@@ -292,6 +292,13 @@ final class StandbyStoryTest {
     awaitStandby(first, second);
     assertThat(skein("volume ls --cluster -f ? --format {{.Status}}", "node=" + second))
         .contains("old copy");
+
+    skein("volume move ? --to ? --keep-old 0", VOLUME, second.name());
+    awaitStandby(second, first);
+    skein("volume move ? --to ? --keep-old 0", VOLUME, first.name());
+    awaitStandby(first, second);
+    assertThat(first.data().resolve("volumes/" + VOLUME + "/_data/table"))
+        .hasContent("the owner's bytes");
   }
 
   @Test

@@ -49,7 +49,7 @@ final class MoveRules {
         .setType(VolumeJobType.VOLUME_JOB_TYPE_MOVE)
         .setBytesPerSecond(rate)
         .setKeepOld(keep)
-        .setSpare(!request.hasKeepOld())
+        .setSpare(!request.hasKeepOld() || Times.duration(keep).isZero())
         .setVerifyAll(request.getVerifyAll());
   }
 

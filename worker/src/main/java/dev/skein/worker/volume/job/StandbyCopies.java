@@ -5,6 +5,7 @@ import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeProgress;
 import dev.skein.worker.volume.standby.LocalRound;
+import dev.skein.worker.volume.standby.RoundFailure;
 import dev.skein.worker.volume.standby.StandbyCopy;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
@@ -43,14 +44,30 @@ record StandbyCopies(VolumeStaging staging) {
     }
     var base = staging.standbys().base(job);
     if (!StandbySettings.isFailover(job) && staging.standbys().mustStay(base, job)) {
-      var duplicate = Files.createDirectories(directory(job)).resolve("duplicate");
-      StandbyCopy.delete(duplicate);
-      Files.createDirectory(duplicate);
-      var _ = new LocalRound(base, job.getVolumesList(), duplicate, clock).copy(null, progress);
-      base = duplicate;
+      base = duplicate(job, base, clock, progress);
     }
     if (staging.standbys().inherit(job, base, copy.volumes())) {
       copy.adopt();
+    }
+  }
+
+  /// A part of a duplicate is deleted at once, because it may fill the disk.
+  private Path duplicate(
+      VolumeJob job, Path base, InstantSource clock, Consumer<VolumeProgress> progress)
+      throws IOException, InterruptedException {
+    var duplicate = Files.createDirectories(directory(job)).resolve("duplicate");
+    StandbyCopy.delete(duplicate);
+    Files.createDirectory(duplicate);
+    try {
+      var _ = new LocalRound(base, job.getVolumesList(), duplicate, clock).copy(null, progress);
+      return duplicate;
+    } catch (IOException e) {
+      StandbyCopy.delete(duplicate);
+      throw switch (RoundFailure.codeOf(e)) {
+        case ROUND_CODE_OWNER_FULL, ROUND_CODE_STANDBY_FULL ->
+            new VolumeCopier.PermanentFailure(LocalRound.NO_ROOM);
+        case ROUND_CODE_ABANDONED, ROUND_CODE_UNSPECIFIED, UNRECOGNIZED -> e;
+      };
     }
   }
 

@@ -384,11 +384,12 @@ public final class VolumeStaging {
     var now = clock.instant();
     var times = RetiredVolume.newBuilder().setRetiredAt(Times.timestamp(now));
     if (job.hasKeepOld()) {
-      times.setExpiresAt(Times.timestamp(now.plus(Times.duration(job.getKeepOld()))));
-      // Users may count on the old copy of a move, unless the leader has made it for a failing
-      // node.
+      var keep = Times.duration(job.getKeepOld());
+      times.setExpiresAt(Times.timestamp(now.plus(keep)));
+      // Users may count on the old copy of a move, unless they have asked for none or the leader
+      // has made the move for a failing node.
       var isMove = job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE;
-      times.setSpare(job.getSpare() && !(isMove && job.getCause().isEmpty()));
+      times.setSpare(job.getSpare() && !(isMove && job.getCause().isEmpty() && !keep.isZero()));
     }
     disk.write(copies.resolve(InactiveCopies.KEPT), times.build().toByteArray());
   }

@@ -4,6 +4,7 @@ import dev.skein.bench.Figures;
 import dev.skein.bench.cluster.LocalCluster;
 import dev.skein.bench.swarm.MoveMethods.Transport;
 import dev.skein.common.time.RealTime;
+import dev.skein.host.file.FileStatus;
 import dev.skein.host.process.MemoryUse;
 import dev.skein.host.process.Programs;
 import java.io.IOException;
@@ -52,7 +53,10 @@ public record MoveBench(SwarmUnderTest swarm, MoveMethods movers, List<String> l
       if (parts.contains("memory")) {
         bench.memory("large", megabytes + " MB");
         bench.fill("many", files, 100);
-        bench.memory("many", files + " files");
+        bench.memory("many", files + " new files");
+        bench.fill("settled", files, 100);
+        Thread.sleep(FileStatus.SETTLED);
+        bench.memory("settled", files + " older files");
       }
       if (parts.contains("postgres")) {
         bench.postgres(megabytes);

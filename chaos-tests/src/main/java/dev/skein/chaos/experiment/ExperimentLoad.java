@@ -37,11 +37,16 @@ record ExperimentLoad(WorkloadSettings settings, OperationHistory history, Workl
             experiment.seed(),
             plan.clients(),
             plan.keys(),
-            cluster.prefix() + "object-",
+            objects(cluster),
             ANSWER_SECONDS,
             Duration.ofSeconds(1).multipliedBy(plan.clients()).dividedBy(plan.ratePerSecond()));
     var workload = Workload.start(settings, cluster.entries(), history, nanoTime);
     return new ExperimentLoad(settings, history, workload);
+  }
+
+  /// The name prefix of the services that the clients write. No node runs their tasks.
+  static String objects(ChaosCluster cluster) {
+    return cluster.prefix() + "object-";
   }
 
   /// The name prefix of the services with tasks.

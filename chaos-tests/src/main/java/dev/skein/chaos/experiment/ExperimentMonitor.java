@@ -131,6 +131,7 @@ public final class ExperimentMonitor implements AutoCloseable {
 
   private void watchTasks() {
     var prefix = ExperimentLoad.services(cluster);
+    var objects = ExperimentLoad.objects(cluster);
     for (var entry : cluster.entries()) {
       try {
         var observer = new ManagerObserver(entry, ANSWER_SECONDS, nanoTime);
@@ -139,7 +140,8 @@ public final class ExperimentMonitor implements AutoCloseable {
             slots.look(
                 () -> {
                   var standing = observer.standing();
-                  all.set(standing);
+                  // An object seems converged whenever it has no replicas.
+                  all.set(standing.only(service -> !service.name().startsWith(objects)));
                   return standing.only(service -> service.name().startsWith(prefix));
                 });
         observe(own, Objects.requireNonNull(all.get()));

@@ -86,7 +86,10 @@ public final class SignOnRules {
 
   /// Returns a token that has only the person and the user as whom the person signs in, or null if
   /// there is no such user. A whole address wins, then the highest role, then the first name.
-  public static @Nullable Token holder(ClusterState state, Person person, List<String> groups) {
+  ///
+  /// @param isMemberOfDomain whether the mapping of a whole domain counts for the person
+  public static @Nullable Token holder(
+      ClusterState state, Person person, boolean isMemberOfDomain, List<String> groups) {
     var order =
         Comparator.comparing(
                 (User user) -> !user.getSpec().getSso().getEmailsList().contains(person.getEmail()))
@@ -96,7 +99,9 @@ public final class SignOnRules {
       var spec = user.getSpec();
       var group = spec.getSso().getGroupsList().stream().filter(groups::contains).findFirst();
       var token = Token.newBuilder().setUserId(user.getId()).setUser(spec.getName());
-      if (Tokens.hasAddress(spec, person.getEmail())) {
+      if (isMemberOfDomain
+          ? Tokens.hasAddress(spec, person.getEmail())
+          : spec.getSso().getEmailsList().contains(person.getEmail())) {
         return token.setPerson(person).build();
       } else if (group.isPresent()) {
         return token.setPerson(person.toBuilder().setGroup(group.get())).build();

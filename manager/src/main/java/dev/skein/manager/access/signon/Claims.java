@@ -7,16 +7,18 @@ import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// What the provider says about a person.
 ///
 /// @param values from a validated ID token, as JSON's types
 record Claims(OidcSettings settings, Map<String, Object> values) {
   private static final int NAME_CHARS = 255;
+  private static final String GOOGLE = "https://accounts.google.com";
 
   /// Whether the user info could add nothing that a mapping needs.
   boolean isComplete() {
-    return values.keySet().containsAll(List.of(groupsClaim(), "email", "email_verified"));
+    return groupsValue() != null && values.keySet().containsAll(List.of("email", "email_verified"));
   }
 
   /// Adds the user info. An address and its mark come from the same source.
@@ -33,13 +35,37 @@ record Claims(OidcSettings settings, Map<String, Object> values) {
     return new Claims(settings, all);
   }
 
-  /// Some providers write a single group without a list.
+  /// Some providers write a single group without a list, and Zitadel writes them as a map's keys.
   List<String> groups() {
-    return switch (values.get(groupsClaim())) {
+    return switch (groupsValue()) {
       case List<?> groups -> groups.stream().map(String::valueOf).toList();
+      case Map<?, ?> groups -> groups.keySet().stream().map(String::valueOf).toList();
       case String group -> List.of(group);
       case null, default -> List.of();
     };
+  }
+
+  /// A name with dots that is no claim leads into nested claims, as Keycloak's
+  /// `realm_access.roles`.
+  private @Nullable Object groupsValue() {
+    return nested(values, groupsClaim());
+  }
+
+  private static @Nullable Object nested(Map<?, ?> claims, String name) {
+    var found = claims.get(name);
+    for (var dot = name.indexOf('.'); found == null && dot > 0; dot = name.indexOf('.', dot + 1)) {
+      if (claims.get(name.substring(0, dot)) instanceof Map<?, ?> inner) {
+        found = nested(inner, name.substring(dot + 1));
+      }
+    }
+    return found;
+  }
+
+  /// Whether the address shows that the person belongs to its domain's organization. Google also
+  /// verifies the addresses of private accounts, which people keep when they leave, and names the
+  /// organization's domain in `hd`.
+  boolean isMemberOfDomain() {
+    return !settings.getIssuer().equals(GOOGLE) || !text("hd").isEmpty();
   }
 
   /// An address counts only in ASCII, because other letters may have an ASCII letter as their lower

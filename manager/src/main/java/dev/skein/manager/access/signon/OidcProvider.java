@@ -1,12 +1,11 @@
 package dev.skein.manager.access.signon;
 
+import com.nimbusds.common.contenttype.ContentType;
 import com.nimbusds.jose.JOSEException;
-import com.nimbusds.jose.JWSAlgorithm;
 import com.nimbusds.jose.jwk.JWKSet;
-import com.nimbusds.jose.jwk.source.ImmutableJWKSet;
 import com.nimbusds.jose.proc.BadJOSEException;
-import com.nimbusds.jose.proc.JWSVerificationKeySelector;
 import com.nimbusds.jwt.JWT;
+import com.nimbusds.jwt.JWTParser;
 import com.nimbusds.oauth2.sdk.AuthorizationCode;
 import com.nimbusds.oauth2.sdk.AuthorizationCodeGrant;
 import com.nimbusds.oauth2.sdk.GeneralException;
@@ -29,6 +28,7 @@ import com.nimbusds.openid.connect.sdk.OIDCTokenResponseParser;
 import com.nimbusds.openid.connect.sdk.UserInfoRequest;
 import com.nimbusds.openid.connect.sdk.op.OIDCProviderConfigurationRequest;
 import com.nimbusds.openid.connect.sdk.op.OIDCProviderMetadata;
+import com.nimbusds.openid.connect.sdk.validators.IDTokenClaimsVerifier;
 import com.nimbusds.openid.connect.sdk.validators.IDTokenValidator;
 import dev.skein.common.crypto.Sha256;
 import dev.skein.manager.access.admission.SignOnRules;
@@ -126,28 +126,45 @@ record OidcProvider(OidcSettings settings, OIDCProviderMetadata metadata, Provid
               .formatted(Objects.toString(error.getCode(), "HTTP " + error.getHTTPStatusCode())));
     }
     var tokens = granted.getOIDCTokens();
-    var claims = new Claims(settings, validated(tokens.getIDToken(), nonce(verifier)));
+    // The keys are read anew each time, so that their rotation needs no care.
+    var keys = fetch(http, new HTTPRequest(HTTPRequest.Method.GET, metadata.getJWKSetURI()));
+    var claims = new Claims(settings, validated(keys, tokens.getIDToken(), nonce(verifier)));
     var userInfo = metadata.getUserInfoEndpointURI();
     if (claims.isComplete() || userInfo == null) {
       return claims;
     }
     var more = fetch(http, new UserInfoRequest(userInfo, tokens.getAccessToken()).toHTTPRequest());
-    return claims.with(more.getBodyAsJSONObject());
+    var isSigned = ContentType.APPLICATION_JWT.matches(more.getEntityContentType());
+    return claims.with(isSigned ? signedUserInfo(keys, more) : more.getBodyAsJSONObject());
   }
 
-  /// Reads the keys anew each time, so that their rotation needs no care.
-  private Map<String, Object> validated(JWT token, Nonce nonce)
-      throws IOException, InterruptedException {
-    var keys = fetch(http, new HTTPRequest(HTTPRequest.Method.GET, metadata.getJWKSetURI()));
+  private Map<String, Object> validated(HTTPResponse keys, JWT token, Nonce nonce)
+      throws IOException {
     try {
-      var selector =
-          new JWSVerificationKeySelector<>(
-              JWSAlgorithm.Family.SIGNATURE, new ImmutableJWKSet<>(JWKSet.parse(keys.getBody())));
-      return new IDTokenValidator(metadata.getIssuer(), client(), selector, null)
-          .validate(token, nonce)
-          .toJSONObject();
+      var claims = new ProviderSignatures(JWKSet.parse(keys.getBody())).verified(token);
+      new IDTokenClaimsVerifier(
+              metadata.getIssuer(), client(), nonce, IDTokenValidator.DEFAULT_MAX_CLOCK_SKEW)
+          .verify(claims, null);
+      return claims.toJSONObject();
     } catch (ParseException | BadJOSEException | JOSEException e) {
       throw new IOException("its ID token is not valid: " + e.getMessage(), e);
+    }
+  }
+
+  /// An issuer and an audience must be right if it names them (OpenID Connect Core, 5.3.2).
+  private Map<String, Object> signedUserInfo(HTTPResponse keys, HTTPResponse answer)
+      throws IOException {
+    try {
+      var token = JWTParser.parse(answer.getBody().strip());
+      var claims = new ProviderSignatures(JWKSet.parse(keys.getBody())).verified(token);
+      if ((claims.getIssuer() != null && !claims.getIssuer().equals(settings.getIssuer()))
+          || !(claims.getAudience().isEmpty()
+              || claims.getAudience().contains(settings.getClientId()))) {
+        throw new BadJOSEException("it has another issuer or audience");
+      }
+      return claims.toJSONObject();
+    } catch (ParseException | BadJOSEException | JOSEException e) {
+      throw new IOException("its user info is not valid: " + e.getMessage(), e);
     }
   }
 

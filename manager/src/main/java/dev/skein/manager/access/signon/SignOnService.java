@@ -78,7 +78,8 @@ public final class SignOnService extends SignOnGrpc.SignOnImplBase {
     var person = claims.person();
     var result = SignOnResult.newBuilder();
     var principal = Principals.NOBODY.toBuilder().setPerson(person.getName());
-    var holder = SignOnRules.holder(store.state(), person, claims.groups());
+    var holder =
+        SignOnRules.holder(store.state(), person, claims.isMemberOfDomain(), claims.groups());
     if (holder == null) {
       result.setRefusal(SignOnRules.refusal(person, claims.groups()));
     } else {

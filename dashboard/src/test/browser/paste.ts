@@ -60,6 +60,7 @@ export async function deploysAPastedFile(admin: Watcher): Promise<void> {
     if (role === "viewer") return isRefused(tab, ["Deploy a file"], request);
     await button(page, "Deploy a file").click();
     if (role === "admin") {
+      await page.waitForFunction(() => document.querySelector("textarea")?.value.includes("services:"));
       await review(FILE, "second");
       await dialog.locator("ins").getByText("second").first().waitFor();
       await confirm(page, "Deploy a file");
@@ -69,13 +70,15 @@ export async function deploysAPastedFile(admin: Watcher): Promise<void> {
     const desktop = page.viewportSize() ?? PHONE;
     if (role === "deployer") await page.setViewportSize(PHONE);
     await dialog.getByLabel("Stack").fill(STACK);
-    await review(FILE.replace("data:/data", "./data:/data"), "first");
+    await review(FILE.replace("data:/data", "./data:/data:ro"), "first");
     if (role === "stranger") {
       await shows(page, "is not one of yours");
       await button(dialog, "Cancel").click();
       return isRefused(tab, [], request);
     }
-    await shows(page, /compose\.yaml:7: .*a pasted file has no folder/);
+    await shows(page, /compose\.yaml:7: .*a pasted file has no files/);
+    page.once("dialog", (question) => question.dismiss());
+    await page.keyboard.press("Escape");
     await shows(page, "nothing was changed");
     const { y = Infinity } = (await button(dialog, "Show the difference").boundingBox()) ?? {};
     assert(y < PHONE.height, "the errors have pushed the dialog's end out of the window");

@@ -1,14 +1,17 @@
 // Single calls and streams, typed by their paths.
 import { begin, type Channel, type Message } from "./connection";
-import type { Answer, Body, Method, Params, PathOf } from "./types";
+import type { Answer, Body, Method, Params, PathOf, Schema } from "./types";
 
 export class Failure extends Error {
   readonly status: number;
+  /** What the change would take away or expose, if it was refused for that. */
+  readonly losses: Schema["Loss"][];
 
   constructor(answer: Message) {
-    const body = answer.Body as { message?: string } | undefined;
+    const body = answer.Body as Partial<Schema["ApiError"]> | undefined;
     super(body?.message ?? `the manager answered with the status ${answer.Status}`);
     this.status = answer.Status ?? 0;
+    this.losses = body?.review?.Losses ?? [];
   }
 }
 
@@ -25,6 +28,18 @@ export function urlOf(path: string, params: object): string {
   return query.size === 0 ? filled : `${filled}?${query}`;
 }
 
+let accepted: string | undefined;
+
+/** The leader refuses the changes that `work` asks for if they cause other losses than these. */
+export async function accepting<T>(losses: Schema["Loss"][], work: () => Promise<T>): Promise<T> {
+  accepted = ["none", ...losses.map(({ ID }) => ID)].join();
+  try {
+    return await work();
+  } finally {
+    accepted = undefined;
+  }
+}
+
 export function call<M extends Method, P extends PathOf<M>>(
   method: M,
   path: P,
@@ -32,7 +47,8 @@ export function call<M extends Method, P extends PathOf<M>>(
   body?: Body<M, P>,
 ): Promise<Answer<M, P>> {
   return new Promise((resolve, reject) => {
-    begin({ Method: method.toUpperCase(), Path: urlOf(path, params), Body: body }, (answer) =>
+    const request = { Method: method.toUpperCase(), Path: urlOf(path, params), Body: body, AcceptLosses: accepted };
+    begin(request, (answer) =>
       isFailure(answer) ? reject(new Failure(answer)) : resolve(answer.Body as Answer<M, P>),
     );
   });

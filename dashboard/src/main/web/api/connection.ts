@@ -14,6 +14,8 @@ export interface Request {
   Body?: unknown;
   Watch?: boolean;
   EverySeconds?: number;
+  /** The ids of the only losses that a change may cause. */
+  AcceptLosses?: string;
 }
 
 export interface Message {

@@ -148,7 +148,8 @@ function SetVariable({ service, task, shown }: { service: Row; task: Task; shown
   const [value, setValue] = useState("");
   const choose = (name: string): void => {
     setChosen(name);
-    setValue(isHidden(name) ? "" : (variables.get(name) ?? ""));
+    // The managers store a value's braces in this form, so that it is no template.
+    setValue(isHidden(name) ? "" : (variables.get(name) ?? "").replaceAll('{{"{{"}}', "{{"));
   };
   return (
     <ServiceEdit

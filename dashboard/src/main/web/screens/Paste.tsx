@@ -1,6 +1,6 @@
 // Deploys a Compose file that the user pastes. The manager reads it, with the reader of the command.
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { call } from "../api/calls";
 import { useRights } from "../api/hooks";
 import type { Schema } from "../api/types";
@@ -31,6 +31,20 @@ function Deployment({ stack }: { stack?: string }): VNode {
   const [Variables, setVariables] = useState("");
   const [orphans, setOrphans] = useState(ORPHANS[0] ?? "");
   const [problems, setProblems] = useState<Schema["ComposeResult"]>({});
+  const [kept, setKept] = useState<Schema["PastedText"]>({});
+  useEffect(() => {
+    if (!stack) return;
+    // Without the earlier text, the user begins with empty fields.
+    call("get", "/skein/v1/stacks/{name}/compose", { name: stack }).then(
+      (text) => {
+        setKept(text);
+        setFile((present) => present || (text.File ?? ""));
+        setVariables((present) => present || (text.Variables ?? ""));
+      },
+      () => undefined,
+    );
+  }, []);
+  const unsaved = File !== (kept.File ?? "") || Variables !== (kept.Variables ?? "") ? "" : undefined;
   const name = stack ?? typed.trim();
   const Prune = orphans === ORPHANS[1];
   const ask = async (Shown?: Schema["ShownDifference"]): Promise<Schema["ComposeResult"]> => {
@@ -53,7 +67,9 @@ function Deployment({ stack }: { stack?: string }): VNode {
         <>
           <StackChanges changes={Changes} />
           <Warnings texts={warnings} />
-          <p class="faint">The cluster does not keep the text of the file, so keep a copy.</p>
+          <p class="faint" data-unsaved={unsaved}>
+            The cluster keeps the text for the next edit. Only those who may deploy the stack can read it.
+          </p>
         </>
       )}
       // The warnings have been read.
@@ -67,7 +83,7 @@ function Deployment({ stack }: { stack?: string }): VNode {
         type="lines"
         value={File}
         onChange={setFile}
-        hint="It can't have builds, relative binds or other files."
+        hint="It can't have builds or other files. A relative folder for data becomes a volume."
       />
       <Field
         label="Variables"
@@ -75,9 +91,10 @@ function Deployment({ stack }: { stack?: string }): VNode {
         value={Variables}
         onChange={setVariables}
         isOptional
-        hint="The project's .env, with a line NAME=value for each."
+        hint="The project's .env, with a line NAME=value for each. They also stand for any env_file."
       />
       {stack && <Field label="Services that the file lacks" value={orphans} onChange={setOrphans} options={ORPHANS} />}
+      <span hidden data-unsaved={unsaved} />
       {problems.Errors?.map((error) => (
         <Notice key={error} condition="failing">
           {error}

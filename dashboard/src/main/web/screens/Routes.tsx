@@ -23,7 +23,26 @@ export function Routes(): VNode {
       <Loaded live={live}>
         {({ Routes = [] }) => <RouteTable routes={Routes.filter(matches)} isSearched={search !== ""} />}
       </Loaded>
+      <OpenAddresses />
     </Page>
+  );
+}
+
+/** An older leader has no such list. */
+function OpenAddresses(): VNode | null {
+  const rows = useWatch("/skein/v1/exposure", {}, { everySeconds: 5 }).data?.Addresses ?? [];
+  return rows.length === 0 ? null : (
+    <Card title="What strangers can reach" aside={<span class="faint">No password, login or address list</span>}>
+      <FirstRows
+        rows={rows}
+        keyOf={({ Address, Service }) => `${Address} ${Service}`}
+        columns={[
+          { title: "Open at", cell: ({ Address = "", Remark }) => <Named name={Address} below={Remark} /> },
+          { title: "Kind", style: "wide", cell: ({ Kind = "" }) => capital(Kind) },
+          { title: "Service", cell: ({ Service = "" }) => <a href={href(["services", Service])}>{Service}</a> },
+        ]}
+      />
+    </Card>
   );
 }
 
@@ -80,6 +99,7 @@ function Addresses({ routes }: { routes: Schema["RouteSummary"][] }): VNode {
             cell: ({ ServiceID, ServiceName = "" }) =>
               ServiceID ? <a href={href(["services", ServiceName])}>{ServiceName}</a> : ServiceName,
           },
+          { title: "Guard", cell: ({ Guards = [] }) => capital(Guards.join(", ") || "none") },
           {
             title: "Replicas",
             cell: (route) => (

@@ -119,7 +119,7 @@ function Image({ service }: { service: Row }): VNode {
     <Form
       title={`Change the image of ${service.Name}`}
       command={command("service", "update", "--image", image, service.Name)}
-      run={() => change(service, { Image: image })}
+      run={() => call("post", "/skein/v1/services/{id}/edit", { id: service.ID }, { Image: image })}
       done={`${service.Name} is set to ${image}.`}
     >
       <Field

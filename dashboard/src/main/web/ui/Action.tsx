@@ -1,6 +1,8 @@
 // Every action asks first, in a dialog that shows the command that does the same.
 import { type ComponentChildren, createContext, type VNode } from "preact";
 import { useContext, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { accepting, Failure } from "../api/calls";
+import type { Schema } from "../api/types";
 import { sentence } from "../text/format";
 import { Command, Notice } from "./Page";
 import { toast } from "./Toast";
@@ -16,6 +18,14 @@ interface ActionProps {
   isOffered?: boolean;
   /** A Form, which is made anew each time that the dialog opens. */
   children: ComponentChildren;
+}
+
+/** Escape discards a text of several lines only if the user agrees. */
+function keepText(event: KeyboardEvent): void {
+  const dialog = event.currentTarget as HTMLDialogElement;
+  if (event.key === "Escape" && dialog.querySelector("[data-unsaved]") && !window.confirm("Discard the text?")) {
+    event.preventDefault();
+  }
 }
 
 export function Action({ label, subject, kind, isOffered = true, children }: ActionProps): VNode {
@@ -34,7 +44,7 @@ export function Action({ label, subject, kind, isOffered = true, children }: Act
         </button>
       )}
       {isOpen && (
-        <dialog ref={dialog} aria-labelledby={titleId} onClose={() => setOpen(false)}>
+        <dialog ref={dialog} aria-labelledby={titleId} onClose={() => setOpen(false)} onKeyDown={keepText}>
           <Dialog.Provider value={{ close, titleId, label, isDangerous: kind === "danger" }}>
             {children}
           </Dialog.Provider>
@@ -57,17 +67,21 @@ export interface FormProps {
   leavesFor?: string;
   /** Names the button of a step after which the dialog stays open. */
   next?: string;
+  /** The user has read the managers' answer to a dry run, with the change's losses. */
+  isReviewed?: boolean;
   /** Returns to the step before. */
   back?(): void;
   children?: ComponentChildren;
 }
 
-export function Form({ title, command, run, done, confirm, leavesFor, next, back, children }: FormProps): VNode {
+export function Form(props: FormProps): VNode {
+  const { title, command, run, done, confirm, leavesFor, next, isReviewed, back, children } = props;
   const { close, titleId, label, isDangerous } = useContext(Dialog);
   const [isBusy, setBusy] = useState(false);
   const [failure, setFailure] = useState("");
   const [outcome, setOutcome] = useState<VNode>();
   const [typed, setTyped] = useState("");
+  const [losses, setLosses] = useState<Schema["Loss"][]>([]);
   const buttons = useRef<HTMLDivElement>(null);
   // In a long dialog, the failure appears below the window's edge.
   useLayoutEffect(() => {
@@ -79,9 +93,9 @@ export function Form({ title, command, run, done, confirm, leavesFor, next, back
     setBusy(true);
     setFailure("");
     try {
-      const answer = await run?.();
+      const answer = await (run && !next && !isReviewed ? accepting(losses, run) : run?.());
       if (next) return;
-      const warnings = answer?.Warnings ?? [];
+      const warnings = (answer?.Warnings ?? []).filter((text) => !losses.some(({ Text }) => Text === text));
       if (leavesFor) {
         // The dialog goes with the screen, so the toast carries the warnings.
         toast([done, ...warnings.map(sentence)].join(" "), warnings.length > 0 ? "degraded" : "healthy");
@@ -92,7 +106,8 @@ export function Form({ title, command, run, done, confirm, leavesFor, next, back
       if (answer?.show || warnings.length > 0) setOutcome(answer?.show ?? <Warnings texts={warnings} />);
       else close();
     } catch (error) {
-      setFailure(error instanceof Error ? error.message : String(error));
+      if (error instanceof Failure && error.losses.length > 0) setLosses(error.losses);
+      else setFailure(error instanceof Error ? error.message : String(error));
     } finally {
       setBusy(false);
     }
@@ -102,6 +117,7 @@ export function Form({ title, command, run, done, confirm, leavesFor, next, back
     <form onSubmit={submit}>
       <h2 id={titleId}>{title}</h2>
       {outcome ?? children}
+      {asks && <Warnings texts={losses.map(({ Text = "" }) => Text)} />}
       {asks && confirm && <Field label={`Type ${confirm} to confirm`} value={typed} onChange={setTyped} />}
       {command && !outcome && (
         <div class="same">
@@ -127,7 +143,7 @@ export function Form({ title, command, run, done, confirm, leavesFor, next, back
             aria-disabled={isBusy}
             disabled={confirm !== undefined && typed !== confirm}
           >
-            {isBusy ? "Working…" : (next ?? label)}
+            {isBusy ? "Working…" : (next ?? (losses.length > 0 ? `${label} anyway` : label))}
           </button>
         )}
       </div>

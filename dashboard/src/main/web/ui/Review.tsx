@@ -49,6 +49,7 @@ export function Review<Preview>({ preview, show, isEmpty, run, children, ...form
     <Form
       key="difference"
       {...form}
+      isReviewed
       run={data === undefined || isEmpty?.(data) ? undefined : () => run(data)}
       back={children === undefined ? undefined : () => setLive({})}
     >

@@ -38,6 +38,7 @@ import dev.skein.manager.plan.loop.LoopMetrics;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.problem.ProblemTracker;
+import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.query.ClusterMetrics;
 import dev.skein.manager.query.EventLog;
@@ -45,6 +46,7 @@ import dev.skein.manager.query.support.DoctorReportBroker;
 import dev.skein.manager.query.support.NodeCheckService;
 import dev.skein.manager.route.acme.AcmeReconciler;
 import dev.skein.manager.route.certificate.CertificateReconciler;
+import dev.skein.manager.route.query.AuthenticatorProbe;
 import dev.skein.manager.route.query.RouteAnswerCounter;
 import dev.skein.manager.rpc.CallThreads;
 import dev.skein.manager.rpc.ChangeId;
@@ -187,7 +189,12 @@ public final class ManagerNode implements AutoCloseable {
         new ProblemTracker(store, stats::fresh, raft::peers, config.clock(), config.nanoTime());
     var answers = new RouteAnswerCounter(config.steadyClock());
     stats.onMeasured(answers::add);
-    problems.useAnswers(answers::current);
+    var authenticators = new AuthenticatorProbe(store, config.steadyClock());
+    problems.useAnswers(
+        () -> {
+          answers.forgetOutages(ProblemRecords.stored(store.state()));
+          return answers.current().withUnguarded(authenticators.open());
+        });
     var mutations =
         new MutationExecutor(
             store, new Admission(raft::peers, config.random()), config.clock(), calls);
@@ -234,6 +241,7 @@ public final class ManagerNode implements AutoCloseable {
             new Planning(ids),
             stats,
             answers,
+            authenticators,
             dispatcher,
             problems,
             notifier.apply(new LeaderAlerts(store, problems, config.clock())),

@@ -1,5 +1,6 @@
 package dev.skein.cli.client;
 
+import com.google.gson.JsonArray;
 import dev.skein.model.code.ReleasedSentences;
 import java.io.IOException;
 import java.util.Optional;
@@ -9,18 +10,25 @@ import java.util.Set;
 public final class ApiException extends IOException {
   private final int status;
   private final String unknownField;
+  private final transient JsonArray losses;
 
   /// @param status HTTP status code, 400 and up
   /// @param message the daemon's message
   public ApiException(int status, String message) {
-    this(status, message, "");
+    this(status, message, "", new JsonArray());
   }
 
   /// @param unknownField the field that the answer names beside the code `unknown-field`, or ""
-  ApiException(int status, String message, String unknownField) {
+  /// @param losses those that the answer names beside the code `unaccepted-losses`
+  ApiException(int status, String message, String unknownField, JsonArray losses) {
     super(message);
     this.status = status;
     this.unknownField = unknownField;
+    this.losses = losses;
+  }
+
+  JsonArray losses() {
+    return losses;
   }
 
   /// The answer's HTTP status code.

@@ -18,6 +18,7 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
@@ -55,6 +56,7 @@ public final class EngineClient implements Closeable, TypedClient {
   private volatile @Nullable HttpConnection connection;
   private long index;
   private String registryAuth = "";
+  private @Nullable LossConsent consent;
 
   /// @param tls the client's certificate and trusted authorities for a TCP endpoint; null for plain
   ///   TCP and for Unix endpoints
@@ -90,6 +92,18 @@ public final class EngineClient implements Closeable, TypedClient {
   public void useRegistryAuth(JsonObject login) {
     registryAuth =
         Base64.getUrlEncoder().encodeToString(Json.write(login).getBytes(StandardCharsets.UTF_8));
+  }
+
+  /// Lets all further changes cause only the losses that the user accepts.
+  public void require(LossConsent given) {
+    consent = given;
+  }
+
+  /// Notes warnings that the user has accepted, so that nobody asks about them again.
+  public void told(List<String> warnings) {
+    if (consent != null) {
+      consent.told(warnings);
+    }
   }
 
   /// Fetches an object.
@@ -322,6 +336,27 @@ public final class EngineClient implements Closeable, TypedClient {
 
   private JsonElement call(String method, String target, @Nullable JsonElement body)
       throws IOException {
+    LossConsent given = consent;
+    if (given == null) {
+      return callOnce(method, target, body);
+    }
+    for (int attempt = 1; ; attempt++) {
+      try {
+        JsonElement answer = callOnce(method, target, body);
+        given.dropTold(answer);
+        return answer;
+      } catch (ApiException e) {
+        if (attempt == CHANGE_ATTEMPTS_MAX || !given.accepts(e.losses())) {
+          throw e;
+        }
+        // The daemon may have closed the idle connection while the user was reading.
+        close();
+      }
+    }
+  }
+
+  private JsonElement callOnce(String method, String target, @Nullable JsonElement body)
+      throws IOException {
     return exchange(
         method,
         target,
@@ -353,7 +388,8 @@ public final class EngineClient implements Closeable, TypedClient {
   /// @param accept the media types that the caller understands
   private Request request(String method, String target, @Nullable JsonElement body, String accept) {
     byte[] json = body == null ? null : Json.write(body).getBytes(StandardCharsets.UTF_8);
-    return current -> current.exchange(method, target, accept, registryAuth, json);
+    String losses = consent == null ? "" : consent.header();
+    return current -> current.exchange(method, target, accept, registryAuth, losses, json);
   }
 
   private <T> T exchange(
@@ -436,6 +472,7 @@ public final class EngineClient implements Closeable, TypedClient {
     }
     String message = text.strip();
     String unknownField = "";
+    JsonArray losses = new JsonArray();
     try {
       JsonElement parsed = Json.parse(text);
       String given = Json.text(parsed, "message");
@@ -445,6 +482,7 @@ public final class EngineClient implements Closeable, TypedClient {
       if (Json.text(parsed, "code").equals("unknown-field")) {
         unknownField = Json.text(parsed, "field");
       }
+      losses = Json.array(parsed, "review.Losses");
     } catch (Json.SyntaxException e) {
       // A proxy may answer without JSON: show its text as it is.
     }
@@ -454,7 +492,8 @@ public final class EngineClient implements Closeable, TypedClient {
     return new ApiException(
         response.status(),
         message.isEmpty() ? "HTTP status " + response.status() : message,
-        unknownField);
+        unknownField,
+        losses);
   }
 
   private static String readText(HttpConnection.Response response) throws IOException {

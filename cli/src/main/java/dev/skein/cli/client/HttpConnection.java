@@ -1,6 +1,7 @@
 package dev.skein.cli.client;
 
 import dev.skein.model.access.ApiToken;
+import dev.skein.model.review.Consent;
 import java.io.BufferedInputStream;
 import java.io.Closeable;
 import java.io.FilterOutputStream;
@@ -87,12 +88,20 @@ final class HttpConnection implements Closeable {
 
   /// Sends a request and reads the head of its answer.
   Response exchange(
-      String method, String target, String accept, String registryAuth, byte @Nullable [] json)
+      String method,
+      String target,
+      String accept,
+      String registryAuth,
+      String losses,
+      byte @Nullable [] json)
       throws IOException {
     upload = null;
     StringBuilder head = head(method, target, accept);
     if (!registryAuth.isEmpty()) {
       head.append("X-Registry-Auth: ").append(registryAuth).append("\r\n");
+    }
+    if (!losses.isEmpty()) {
+      head.append(Consent.HEADER + ": ").append(losses).append("\r\n");
     }
     if (json != null) {
       head.append("Content-Type: application/json\r\nContent-Length: ").append(json.length);

@@ -30,6 +30,7 @@ import dev.skein.cli.command.system.EventsCommand;
 import dev.skein.cli.command.system.InfoCommand;
 import dev.skein.cli.command.system.VersionCommand;
 import dev.skein.cli.command.task.ExecCommand;
+import dev.skein.cli.command.task.ForwardCommand;
 import dev.skein.cli.command.task.StatsCommands;
 import dev.skein.cli.command.task.TaskInspectCommand;
 import dev.skein.cli.command.volume.VolumeCommands;
@@ -68,6 +69,7 @@ public final class CommandTree {
             new Entry("swarm", "Make, join and manage a swarm", SwarmCommands::group),
             new Entry("logs", "Show what a service or task has printed", ServiceLogsCommand::leaf),
             new Entry("exec", "Run a command in a task, on any node", ExecCommand::leaf),
+            new Entry("forward", "Reach a private port of a task from here", ForwardCommand::leaf),
             new Entry("alert", "Show problems, and manage notifications", AlertCommands::group),
             new Entry("dashboard", "Open the web page of the swarm", DashboardCommand::leaf)),
         new Section(

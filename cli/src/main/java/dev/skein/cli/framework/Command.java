@@ -220,6 +220,9 @@ public sealed interface Command {
       return does(
           (context, arguments) -> {
             try (EngineClient client = context.client(timeoutSeconds)) {
+              if (flags.contains(Confirmation.STRICT)) {
+                Confirmation.ofLosses(context, arguments, client);
+              }
               return action.run(context, arguments, client);
             }
           });

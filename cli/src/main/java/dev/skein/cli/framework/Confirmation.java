@@ -1,16 +1,46 @@
 package dev.skein.cli.framework;
 
+import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.LossConsent;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Set;
 
 /// Asks before a command removes many things.
 public final class Confirmation {
   public static final Flag FORCE = Flag.bool("force", 'f', "Do not ask for confirmation");
 
+  /// A command with this flag asks a user at a terminal before it causes losses.
+  public static final Flag STRICT =
+      Flag.bool("strict", "Refuse a change that takes a protection away or exposes something");
+
   private Confirmation() {}
+
+  /// Makes the leader refuse the command's losses, so that the user reads them first. A script
+  /// without [#STRICT] gets them as warnings.
+  static void ofLosses(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    if (arguments.is("strict")) {
+      // An older daemon or leader would ignore the request's header. It lacks this list too.
+      if (ApiException.unless(Set.of(404, 501), () -> client.object("/skein/v1/exposure"))
+          .isEmpty()) {
+        throw new FailureException(
+            "This daemon or the leader is too old for --strict: upgrade the cluster.");
+      }
+      client.require(
+          new LossConsent(
+              losses -> {
+                losses.forEach(context::warn);
+                throw new FailureException("Nothing was changed, because of --strict.");
+              }));
+    } else if (context.terminal() && !arguments.is("dry-run")) {
+      client.require(new LossConsent(losses -> warnFirst(context, arguments, losses)));
+    }
+  }
 
   /// Whether [#FORCE] is given, or the user answers yes.
   public static boolean ask(CommandContext context, Arguments arguments, String warning)

@@ -16,6 +16,7 @@ import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.value.MountOption;
+import dev.skein.model.service.LiteralText;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -26,10 +27,6 @@ import org.jspecify.annotations.Nullable;
 
 /// The types of a container's options that have a notation of their own.
 public final class ContainerOptionTypes {
-  /// A template that names a field of a task, or writes braces.
-  private static final String OUR_TEMPLATE =
-      "\\{\\{[^}]{0,200}(\\.(Service|Node|Task)\\b|[\"`]\\{\\{)";
-
   /// A spec has an empty entrypoint as one empty word, and a Compose file as an empty list.
   static final OptionType ENTRYPOINT =
       OptionType.COMMAND.written(
@@ -119,7 +116,7 @@ public final class ContainerOptionTypes {
   /// variable.
   public static List<String> environment(ComposeKey variables) {
     return variables.entries().stream()
-        .map(each -> each.name() + (each.isSet() ? "=" + literal(each.text()) : ""))
+        .map(each -> each.name() + (each.isSet() ? "=" + LiteralText.of(each.text()) : ""))
         .sorted()
         .toList();
   }
@@ -132,13 +129,6 @@ public final class ContainerOptionTypes {
       environment.set(parts[0], parts.length > 1 ? parts[1] : JsonNull.INSTANCE);
     }
     return environment;
-  }
-
-  /// Many programs take templates of their own in variables, which managers would refuse.
-  private static String literal(String text) {
-    return !text.contains("{{") || Pattern.compile(OUR_TEMPLATE).matcher(text).find()
-        ? text
-        : text.replace("{{", "{{\"{{\"}}");
   }
 
   static List<String> names(ComposeKey list) {

@@ -1,6 +1,8 @@
 package dev.skein.cli.value;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
+import dev.skein.common.net.Cidr;
 import java.util.Locale;
 
 /// An option of `--publish` that tells the routing mesh how to serve the port.
@@ -10,7 +12,8 @@ public enum PortOption {
   AFFINITY("Affinity", "client"),
   APP("App", "http"),
   MAX_RATE("MaxRate", PortOption.NUMBER),
-  MAX_CONNECTIONS("MaxConnections", PortOption.NUMBER);
+  MAX_CONNECTIONS("MaxConnections", PortOption.NUMBER),
+  ALLOW("Allow", ".*");
 
   private static final String NUMBER = "[0-9]{1,9}";
 
@@ -44,6 +47,13 @@ public enum PortOption {
   }
 
   void set(JsonObject options, String value) {
+    if (this == ALLOW) {
+      var _ = Cidr.parseAddressOrRange(value);
+      JsonArray ranges = options.get(field) instanceof JsonArray given ? given : new JsonArray();
+      ranges.add(value);
+      options.add(field, ranges);
+      return;
+    }
     boolean number = pattern.equals(NUMBER);
     if (!value.matches(pattern)) {
       throw new IllegalArgumentException(

@@ -4,6 +4,8 @@ import static dev.skein.api.http.ApiException.unavailable;
 
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.ClientIdentity;
+import dev.skein.api.http.RequestHead;
+import dev.skein.model.review.Consent;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.ControlGrpc.ControlBlockingV2Stub;
 import dev.skein.proto.v1.Filter;
@@ -15,9 +17,11 @@ import dev.skein.proto.v1.ListResponse;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.UpgradesGrpc;
 import io.grpc.Channel;
+import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.stub.AbstractStub;
+import io.grpc.stub.MetadataUtils;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -43,14 +47,27 @@ public final class ControlClient {
   /// @throws ApiException 503, with advice, unless this node is a manager
   public ControlBlockingV2Stub call() {
     requireManager();
-    return stub.withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
+    return withConsent().withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
+  }
+
+  /// Passes the [Consent] of the present request on to the leader.
+  private ControlBlockingV2Stub withConsent() {
+    var consent = RequestHead.current().header(Consent.HEADER);
+    if (consent.isEmpty()) {
+      return stub;
+    } else if (!consent.matches("[0-9a-z, ]{1,2000}")) {
+      throw ApiException.badRequest(Consent.HEADER + " takes the ids of losses, or \"none\"");
+    }
+    var headers = new Metadata();
+    headers.put(Consent.KEY, consent);
+    return stub.withInterceptors(MetadataUtils.newAttachHeadersInterceptor(headers));
   }
 
   /// As [#call()], for another service of the leader.
   public <S extends AbstractStub<S>> S call(Function<Channel, S> service) {
     requireManager();
     return service
-        .apply(stub.getChannel())
+        .apply(withConsent().getChannel())
         .withDeadlineAfter(timeout.toNanos(), TimeUnit.NANOSECONDS);
   }
 

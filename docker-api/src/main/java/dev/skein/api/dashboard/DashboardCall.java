@@ -9,14 +9,21 @@ import dev.skein.api.http.ErrorResponses;
 import dev.skein.api.http.RequestHead;
 import dev.skein.api.http.Responder;
 import dev.skein.api.http.Response;
+import dev.skein.model.review.Consent;
 import io.grpc.Context;
 import io.netty.handler.codec.http.DefaultHttpHeaders;
 
 /// A call that a tab has asked for.
 ///
 /// @param everySeconds 0 unless a watch has an interval
+/// @param consent the value of [Consent#HEADER], or ""
 record DashboardCall(
-    String method, String path, ByteString body, boolean isWatch, int everySeconds) {
+    String method,
+    String path,
+    ByteString body,
+    boolean isWatch,
+    int everySeconds,
+    String consent) {
   /// @throws ApiException 400 if the message is no call
   static DashboardCall of(JsonObject message) {
     var body = message.has("Body") && !message.get("Body").isJsonNull() ? message.get("Body") : "";
@@ -27,7 +34,11 @@ record DashboardCall(
             text(message, "Path"),
             ByteString.copyFromUtf8(body.toString()),
             isSet(message, "Watch") || every > 0,
-            every);
+            every,
+            message.has("AcceptLosses") ? text(message, "AcceptLosses") : "");
+    if (!call.consent.matches("[0-9a-z,]*")) {
+      throw ApiException.badRequest("AcceptLosses takes the ids of losses, or \"none\"");
+    }
     if (call.path.length() > ApiLimits.MAX_REQUEST_LINE_BYTES) {
       throw new ApiException(414, "the path is too long");
     }
@@ -62,10 +73,10 @@ record DashboardCall(
 
   /// Makes the call as Skein's own client does, for the context's caller.
   Response askOf(Responder api, Context context) {
-    var head =
-        new RequestHead(method, path, new DefaultHttpHeaders().set("User-Agent", "skein"), false);
+    var headers = new DefaultHttpHeaders().set("User-Agent", "skein").set(Consent.HEADER, consent);
+    var head = new RequestHead(method, path, headers, false);
     try {
-      return context.call(() -> api.answer(head, body));
+      return head.in(context).call(() -> api.answer(head, body));
     } catch (Exception e) {
       return ErrorResponses.answer(e, !isRead());
     }

@@ -67,7 +67,7 @@ final class RequestExecution implements Runnable {
     this.server = server;
     var isSecure = channel.pipeline().get(SslHandler.class) != null;
     this.request = new RequestHead(head.method().name(), head.uri(), head.headers(), isSecure);
-    var client = ClientIdentity.context(channel).withValue(RequestHead.CURRENT, request);
+    var client = request.in(ClientIdentity.context(channel));
     this.context = upload == null ? client.withCancellation() : upload.within(client);
     this.uri = head.uri();
     this.method = head.method();

@@ -9,12 +9,17 @@ import io.netty.handler.codec.http.HttpHeaders;
 /// @param headers may hold secrets
 /// @param isSecure whether the request came over TLS
 public record RequestHead(String method, String uri, HttpHeaders headers, boolean isSecure) {
-  static final Context.Key<RequestHead> CURRENT =
+  private static final Context.Key<RequestHead> CURRENT =
       Context.keyWithDefault("head", new RequestHead("", "", EmptyHttpHeaders.INSTANCE, false));
 
   /// Returns the head of the current request.
   public static RequestHead current() {
     return CURRENT.get();
+  }
+
+  /// Returns the context in which this is the head of the current request.
+  public Context in(Context context) {
+    return context.withValue(CURRENT, this);
   }
 
   /// A field's first value, or "".

@@ -97,7 +97,8 @@ public final class AccessGate {
       response = operation.reply().writer().apply(answer).at(request.index());
       entry.answered(operation.reply(), answer, response);
     } catch (Exception e) {
-      response = ErrorResponses.answer(e, !declaration.signature().method().equals("GET"));
+      var isChange = !declaration.signature().method().equals("GET");
+      response = LossRefusal.of(e).orElseGet(() -> ErrorResponses.answer(e, isChange));
       entry.failed(e, response);
     }
     // Write the record before the client can learn the outcome.

@@ -305,6 +305,8 @@ final class AuditEntry {
   private void command(ExecConfig config) {
     if (config.getCmdCount() > 0) {
       detail("Program", config.getCmd(0).split("[\\s=]", 2)[0]);
+    } else if (config.getPort() != 0) {
+      detail("Port", Integer.toString(config.getPort()));
     } else if (config.getConsole() != Console.CONSOLE_UNSPECIFIED) {
       detail("Console", Vms.name(config.getConsole()));
     }

@@ -1,5 +1,6 @@
 package dev.skein.ingress.http;
 
+import dev.skein.ingress.balance.AllowedClients;
 import dev.skein.ingress.balance.EndpointPool;
 import dev.skein.ingress.balance.RateLimit;
 import dev.skein.metrics.LatencyHistogram;
@@ -7,6 +8,7 @@ import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Route;
+import java.net.InetAddress;
 import java.util.Arrays;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -67,11 +69,25 @@ final class BackendService {
   private final RateLimit rate = new RateLimit();
   private final int connectionsMax;
 
+  private volatile AllowedClients allowed = AllowedClients.of(PortOptions.getDefaultInstance());
+
   BackendService(String serviceId, int port, Settings settings, int connectionsMax) {
     this.serviceId = serviceId;
     this.port = port;
     this.settings = settings;
     this.connectionsMax = connectionsMax;
+  }
+
+  /// Whether a port's address list has the client. Counts another client as refused. Runs on the
+  /// loop that accepts.
+  boolean allows(InetAddress client) {
+    var options = settings.options();
+    if (!allowed.list().equals(options.getAllowList())) {
+      allowed = AllowedClients.of(options);
+    }
+    var isAllowed = allowed.admits(client);
+    refused.add(isAllowed ? 0 : 1);
+    return isAllowed;
   }
 
   /// Checks the options of a port, on the loop that accepts.

@@ -1,5 +1,6 @@
 package dev.skein.ingress.http;
 
+import dev.skein.ingress.route.CompressedTags;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponse;
@@ -60,14 +61,13 @@ final class CompressionRules {
     }
   }
 
-  /// A weak `ETag` keeps clients from continuing the compressed bytes with a range of plain ones.
   static void markCompressed(HttpResponse response) {
     var headers = response.headers();
     headers.remove(HttpHeaderNames.CONTENT_LENGTH).remove(HttpHeaderNames.ACCEPT_RANGES);
     headers.set("Content-Encoding", "gzip");
     var tag = headers.get(HttpHeaderNames.ETAG);
     if (tag != null && !tag.startsWith("W/")) {
-      headers.set("ETag", "W/" + tag);
+      headers.set("ETag", CompressedTags.of(tag));
     }
   }
 }

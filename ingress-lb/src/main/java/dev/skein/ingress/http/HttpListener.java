@@ -119,7 +119,7 @@ final class HttpListener {
 
   private ClientQuota.@Nullable Share admit(@Nullable BackendService port, InetAddress client) {
     if (port != null) {
-      return loop.quota.admit(port, loop.now());
+      return port.allows(client) ? loop.quota.admit(port, loop.now()) : null;
     }
     var router = loop.table.router;
     return loop.table.servesRoutesAt(address.getPort())

@@ -5,6 +5,7 @@ import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.MeshStats;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.balance.AllowedClients;
 import dev.skein.ingress.balance.EndpointPool;
 import dev.skein.ingress.balance.RateLimit;
 import dev.skein.ingress.balance.TaskConnectionTable;
@@ -45,6 +46,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
   final DescriptorBudget descriptors;
 
   private volatile PublishedPort port;
+  private volatile AllowedClients allowed;
   private volatile @Nullable String failure;
   private volatile boolean closed;
   private volatile boolean warned;
@@ -60,6 +62,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
     this.key = port.key();
     this.addresses = port.addresses();
     this.port = withoutEndpoints(port);
+    this.allowed = AllowedClients.of(port.options());
     this.config = config;
     this.loop = loop;
     this.descriptors = descriptors;
@@ -112,6 +115,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
     if (!next.equals(port)) {
       loads.replace(port.endpoints(), next.endpoints());
       boolean changesHands = next.isHttp() != isHttp();
+      allowed = AllowedClients.of(next.options());
       port = next;
       if (changesHands) {
         loop.execute(this::changeHands);
@@ -171,6 +175,15 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
           bound = false;
         },
         loop.io);
+  }
+
+  /// Whether the port's address list has the client. Counts another client as refused.
+  final boolean allows(InetSocketAddress client) {
+    if (allowed.admits(client.getAddress())) {
+      return true;
+    }
+    counters.refused.increment();
+    return false;
   }
 
   /// Counts a new connection that needs `cost` descriptors. Returns false, and counts the client as

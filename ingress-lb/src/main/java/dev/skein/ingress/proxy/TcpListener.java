@@ -210,7 +210,8 @@ final class TcpListener extends PortListener {
   }
 
   private void accepted(StreamSocket socket) {
-    if (!admit(DESCRIPTORS_PER_CONNECTION, config.tcp().connectionsPerPortMax())) {
+    if (!allows(socket)
+        || !admit(DESCRIPTORS_PER_CONNECTION, config.tcp().connectionsPerPortMax())) {
       reset(socket);
       return;
     }
@@ -229,6 +230,14 @@ final class TcpListener extends PortListener {
       start.run();
     } else {
       target.execute(start);
+    }
+  }
+
+  private boolean allows(StreamSocket socket) {
+    try {
+      return options().getAllowCount() == 0 || allows(socket.remoteAddress());
+    } catch (IOException clientHasLeft) {
+      return false;
     }
   }
 

@@ -85,6 +85,9 @@ final class UdpBinding {
   }
 
   private void fromClient(InetSocketAddress client, ByteBuf datagram) {
+    if (!listener.allows(client)) {
+      return;
+    }
     var session = sessions.get(client);
     if (session == null) {
       if (!listener.admit(DESCRIPTORS_PER_SESSION, listener.config.udp().sessionsPerPortMax())) {

@@ -110,6 +110,21 @@ final class BasicAuth implements AutoCloseable {
     return verdict;
   }
 
+  /// Returns the user's name in an `Authorization` header, or null. Bytes other than visible ASCII
+  /// are percent-encoded, and so is the percent sign.
+  static @Nullable String userInHeader(String header) {
+    var login = Login.parse(header);
+    if (login == null) {
+      return null;
+    }
+    var name = new StringBuilder();
+    for (var each : login.user.getBytes(UTF_8)) {
+      var isPlain = each > ' ' && each <= '~' && each != '%';
+      name.append(isPlain ? String.valueOf((char) each) : "%%%02X".formatted(each));
+    }
+    return name.toString();
+  }
+
   @Override
   public void close() {
     checker.shutdownNow();

@@ -27,6 +27,13 @@ final class IdentityHeaders {
         : Set.of();
   }
 
+  /// The headers that no client of the route's host may send.
+  static Set<String> reserved(Route route) {
+    var own = Stream.of(route.getUserHeader()).filter(name -> !name.isEmpty());
+    return Stream.concat(of(route).stream(), own.map(IdentityHeaders::normal))
+        .collect(Collectors.toUnmodifiableSet());
+  }
+
   static boolean hasUsualPrefix(String name) {
     return name.startsWith("x-auth-request-") || name.startsWith("x-authentik-");
   }

@@ -28,6 +28,9 @@ public final class RoutedRequest<T> {
   /// The cookies that the authenticator has set; null unless the response must still get them.
   @Nullable List<String> authCookies;
 
+  /// The value of the route's `user-header`, once the client has shown its password.
+  @Nullable String user;
+
   private final HttpRequest request;
   private final long beganNanos;
 
@@ -143,6 +146,12 @@ public final class RoutedRequest<T> {
     if (rule.headers != null) {
       rule.headers.toRequest(request.headers());
     }
+    if (user != null) {
+      request.headers().set(rule.route.getUserHeader(), user);
+    }
+    if (rule.route.getCompress()) {
+      CompressedTags.restore(request.headers());
+    }
     return new RequestDecision.Forward<>(this);
   }
 
@@ -157,6 +166,17 @@ public final class RoutedRequest<T> {
     var answer = answer(HttpResponseStatus.valueOf(status == 0 ? Routes.REDIRECT_STATUS : status));
     var site = scheme + "://" + host + (port.isEmpty() ? "" : ":" + port);
     answer.response().headers().set("Location", site + to.pathWith(rest) + query);
+    return answer;
+  }
+
+  /// Sends the client to the route's path with a final slash. No valid path begins with two
+  /// slashes.
+  RequestDecision<T> addSlash() {
+    var answer = answer(HttpResponseStatus.PERMANENT_REDIRECT);
+    answer
+        .response()
+        .headers()
+        .set("Location", path + "/" + request.uri().substring(path.length()));
     return answer;
   }
 

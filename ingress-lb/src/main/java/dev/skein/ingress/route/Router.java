@@ -184,6 +184,8 @@ public final class Router<T> implements AutoCloseable {
       return visit.answer(TOO_MANY_REQUESTS);
     } else if (rule.redirect != null) {
       return visit.redirect(rule.redirect);
+    } else if (rule.route.getAddSlash() && visit.path.equals(rule.route.getPath())) {
+      return visit.addSlash();
     }
     boolean isPreflight = rule.route.getCorsCount() > 0 && CorsPolicy.isPreflight(request);
     if (isPreflight && rule.headers != null && rule.headers.cors != null) {
@@ -202,8 +204,12 @@ public final class Router<T> implements AutoCloseable {
     if (file.isEmpty()) {
       return authenticate(visit, request, client);
     }
-    var verdict =
-        passwords.check(file, request.headers().get(HttpHeaderNames.AUTHORIZATION), address, nanos);
+    var login = request.headers().get(HttpHeaderNames.AUTHORIZATION);
+    var verdict = passwords.check(file, login, address, nanos);
+    if (login != null && !rule.route.getUserHeader().isEmpty()) {
+      // Only a request with the right password is forwarded.
+      visit.user = BasicAuth.userInHeader(login);
+    }
     Function<HttpResponseStatus, RequestDecision<T>> then =
         status -> status.equals(OK) ? authenticate(visit, request, client) : visit.answer(status);
     return verdict.isDone()

@@ -14,7 +14,7 @@ final class VirtualHost<T> {
   /// services may have the same route for a moment.
   private final Map<String, List<CompiledRoute<T>>> byPath = new ConcurrentHashMap<>();
 
-  /// How many of the routes take each header from their authenticators.
+  /// How many of the routes name their user in each header.
   private final Map<String, Integer> identityHeaders = new ConcurrentHashMap<>();
 
   private volatile CompiledRoute<T> sample;
@@ -33,7 +33,8 @@ final class VirtualHost<T> {
   }
 
   void add(CompiledRoute<T> rule) {
-    rule.identityHeaders.forEach(name -> identityHeaders.merge(name, 1, Integer::sum));
+    IdentityHeaders.reserved(rule.route)
+        .forEach(name -> identityHeaders.merge(name, 1, Integer::sum));
     var key = key(rule.route.getPath());
     longest = Math.max(longest, key.length());
     byPath.merge(
@@ -49,7 +50,7 @@ final class VirtualHost<T> {
           var kept = old.stream().filter(each -> each != rule).toList();
           return kept.isEmpty() ? null : kept;
         });
-    for (var name : rule.identityHeaders) {
+    for (var name : IdentityHeaders.reserved(rule.route)) {
       identityHeaders.computeIfPresent(name, (_, count) -> count == 1 ? null : count - 1);
     }
     if (byPath.isEmpty()) {

@@ -151,7 +151,11 @@ class CompressionTest {
       var client = connect(GET);
       answer(answer);
       assertThat(head(client))
-          .contains("Content-Encoding: gzip", "ETag: W/\"a\"", "Vary: Cookie", "Vary: Accept-Enc")
+          .contains(
+              "Content-Encoding: gzip",
+              "ETag: W/\"a-skein-gzip\"",
+              "Vary: Cookie",
+              "Vary: Accept-Enc")
           .doesNotContain("Content-Length", "Accept-Ranges");
 
       var plain = connect(GET.replace("gzip", "br"));

@@ -18,6 +18,7 @@ import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpVersion;
+import java.util.Base64;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -94,6 +95,57 @@ class RouteOptionsTest extends RouterFixture {
         .contains(
             "Host: inner", "X-Forwarded-Host: a.test", "X-Forwarded-Proto: https", "X-Role: guest")
         .noneMatch(line -> line.matches(".*(admin|a=b|: http)"));
+  }
+
+  @Test
+  void noClientOfTheHostCanSendTheUserHeader() {
+    serveTexts("a.test:80", "a.test/admin:80,basic-auth=staff,user-header=X-User");
+    var request = get("a.test", "/", "X-User: root", "x_user: root");
+
+    visit(request);
+
+    assertThat(lines(request.headers())).noneMatch(line -> line.contains("root"));
+  }
+
+  @Test
+  void theUsersNameIsEncodedForItsHeader() {
+    var login = Base64.getEncoder().encodeToString("zoë %\r\n:secret".getBytes(UTF_8));
+
+    assertThat(BasicAuth.userInHeader("Basic " + login)).isEqualTo("zo%C3%AB%20%25%0D%0A");
+  }
+
+  @Test
+  void onlyTheBarePathGetsASlash() {
+    serveTexts("a.test/app:80,add-slash");
+
+    var answer = answer(get("a.test", "/app?x=1"));
+
+    assertThat(answer.status().code()).isEqualTo(308);
+    assertThat(answer.headers().get("Location")).isEqualTo("/app/?x=1");
+    assertThat(List.of(outcome("a.test", "/app/"), outcome("a.test", "/app/x")))
+        .containsOnly("web");
+  }
+
+  @Test
+  void aConditionGetsTheReplicasOwnTagBack() {
+    serveTexts("a.test:80,compress");
+    var request = get("a.test", "/", "If-Match: " + CompressedTags.of("\"v1\"") + ", W/\"own\"");
+
+    visit(request);
+
+    assertThat(request.headers().get("If-Match")).isEqualTo("\"v1\", W/\"own\"");
+  }
+
+  @Test
+  void anOlderProxyGetsNoPortWithAnAddressList() {
+    var service = MeshService.newBuilder();
+    service.addPortsBuilder().setPublishedPort(1);
+    service.addPortsBuilder().setPublishedPort(2).getOptionsBuilder().addAllow("10.0.0.0/8");
+    var table = MeshUpdate.newBuilder().addServices(service).build();
+
+    assertThat(
+            OlderProxies.table(Feature.FEATURE_PROJECTS_VALUE, table).getServices(0).getPortsList())
+        .containsExactly(service.getPorts(0));
   }
 
   @Test
@@ -178,7 +230,7 @@ class RouteOptionsTest extends RouterFixture {
     Stream.of("a.test:80", "a.test/admin:80,forward-auth=id.test,allow=0.0.0.0/0", "b.test:80")
         .forEach(text -> service.addRoutes(RouteText.parse(text + ",tls=off")));
     var table = MeshUpdate.newBuilder().addServices(service).build();
-    assertThat(OlderProxies.table(Feature.FEATURE_PROJECTS_VALUE, table)).isSameAs(table);
+    assertThat(OlderProxies.table(Feature.FEATURE_PROJECTS_VALUE, table)).isEqualTo(table);
     apply(OlderProxies.table(Feature.FEATURE_MACHINES_VALUE, table).toBuilder());
     assertThat(List.of(outcome("a.test", "/admin"), outcome("a.test", "/"), outcome("b.test", "/")))
         .containsExactly("403", "403", "web");

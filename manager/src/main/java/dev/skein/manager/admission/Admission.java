@@ -12,15 +12,17 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.plan.cluster.FeatureLevelPlanner;
 import dev.skein.manager.query.ObjectLookup;
+import dev.skein.manager.review.ChangeReview;
+import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.GenericResourceRules;
 import dev.skein.manager.service.admission.ServiceAdmission;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.volume.admission.RepositoryAdmission;
 import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.model.access.Principals;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.Object;
@@ -104,10 +106,25 @@ public final class Admission {
         : admit(state, mutation);
   }
 
-  /// Validates a mutation against a state, whoever asks.
+  /// Validates a mutation against a state and reviews its changes, whoever asks.
   ///
   /// @throws Rejection if the mutation is not allowed
   public AdmissionResult admit(ClusterState state, Mutation mutation) throws Rejection {
+    var admitted = validate(state, mutation);
+    if (admitted.changes().isEmpty() || mutation.isReviewed()) {
+      return admitted;
+    }
+    var set = ChangeSet.newBuilder().addAllChanges(admitted.changes()).build();
+    var losses = ChangeReview.of(state, state.apply(state.index() + 1, List.of(set)).state());
+    var warnings = new ArrayList<>(admitted.warnings());
+    warnings.addAll(Losses.texts(losses));
+    return new AdmissionResult(admitted.id(), admitted.changes(), warnings, losses);
+  }
+
+  /// Validates a mutation without a review, as one step of a change that is reviewed as a whole.
+  ///
+  /// @throws Rejection if the mutation is not allowed
+  public AdmissionResult validate(ClusterState state, Mutation mutation) throws Rejection {
     var admitted = decide(state, mutation);
     for (var change : admitted.changes()) {
       var object = change.hasCreate() ? change.getCreate() : change.getUpdate();
@@ -116,7 +133,6 @@ public final class Admission {
     }
     var warnings = new ArrayList<>(admitted.warnings());
     warnings.addAll(VolumeWarnings.of(state, admitted));
-    warnings.addAll(DiskWarnings.of(state, admitted.changes()));
     return admitted.with(warnings);
   }
 

@@ -3,10 +3,13 @@ package dev.skein.manager.admission;
 import dev.skein.common.text.UserText;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.review.LossNotices;
+import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.ChangeId;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.access.Principals;
+import dev.skein.model.review.Consent;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Receipt;
@@ -18,6 +21,7 @@ import dev.skein.state.StoreException;
 import io.grpc.Deadline;
 import io.grpc.StatusException;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -94,6 +98,7 @@ public record MutationExecutor(
     private final Mutation mutation;
     private final Principal principal = Principals.CURRENT.get();
     private final @Nullable ChangeId change = ChangeId.CURRENT.get();
+    private final @Nullable Consent consent = Consent.CURRENT.get();
     private final Deadline deadline = UnaryResponse.deadline();
     private final CompletableFuture<Done> done = new CompletableFuture<>();
     private int count;
@@ -140,14 +145,22 @@ public record MutationExecutor(
           return;
         }
         var admitted = admission.admit(state, principal, mutation);
-        then(store.propose(changeSet(admitted)), index -> done.complete(new Done(index, admitted)));
+        Losses.requireAccepted(consent, admitted.losses());
+        var set = changeSet(state, admitted);
+        then(store.propose(set), index -> done.complete(new Done(index, admitted)));
       } catch (StatusException | RuntimeException | Error failure) {
         failed(failure);
       }
     }
 
-    private ChangeSet changeSet(AdmissionResult admitted) {
-      var set = ChangeSets.of(clock.instant(), admitted.changes());
+    private ChangeSet changeSet(ClusterState state, AdmissionResult admitted) {
+      var now = clock.instant();
+      var changes = new ArrayList<>(admitted.changes());
+      if (mutation.concludes()) {
+        var user = Principals.named(principal);
+        changes.addAll(LossNotices.recording(state, admitted.losses(), user, now));
+      }
+      var set = ChangeSets.of(now, changes);
       if (change == null || !mutation.concludes()) {
         return set;
       }

@@ -323,14 +323,18 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   @Override
   public void getStackHistory(StackRequest request, StreamObserver<StackHistory> observer) {
     UnaryResponse.to(
-        observer, () -> StackViews.history(sight(), request.getName(), clock.instant()));
+        observer,
+        () ->
+            request.getPasted()
+                ? StackViews.pasted(sight(), request.getName())
+                : StackViews.history(sight(), request.getName(), clock.instant()));
   }
 
   // ---- Routes
 
   @Override
   public void listRoutes(ListRoutesRequest request, StreamObserver<RouteList> observer) {
-    streams.run(observer, stream -> routes.list(sight(), stream));
+    streams.run(observer, stream -> routes.list(sight(), request, stream));
   }
 
   @Override

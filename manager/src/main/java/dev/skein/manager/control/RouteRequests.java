@@ -7,9 +7,11 @@ import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.route.acme.RenewCertificate;
 import dev.skein.manager.route.admission.CreateRouteAuthority;
+import dev.skein.manager.route.query.OpenAddresses;
 import dev.skein.manager.route.query.RouteListing;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.ServerStream;
+import dev.skein.proto.v1.ListRoutesRequest;
 import dev.skein.proto.v1.RenewRouteRequest;
 import dev.skein.proto.v1.RenewRouteResponse;
 import dev.skein.proto.v1.RouteList;
@@ -28,7 +30,14 @@ record RouteRequests(
     ClusterStats stats,
     ProblemTracker problems,
     InstantSource clock) {
-  void list(ReadScope scope, ServerStream<RouteList> stream) throws InterruptedException {
+  void list(ReadScope scope, ListRoutesRequest request, ServerStream<RouteList> stream)
+      throws InterruptedException {
+    if (request.getExposure()) {
+      for (var page : OpenAddresses.pages(scope)) {
+        stream.send(page);
+      }
+      return;
+    }
     var shown = scope.shown(problems.fresh(scope.state()));
     for (var page : new RouteListing(scope, stats.fresh(), shown, clock.instant()).pages()) {
       stream.send(page);

@@ -1,6 +1,7 @@
 package dev.skein.manager.mutation;
 
 import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Loss;
 import java.util.List;
 
 /// An accepted mutation.
@@ -8,8 +9,15 @@ import java.util.List;
 /// @param id id of the changed object
 /// @param changes changes to propose; empty if there is nothing to do
 /// @param warnings for the user
-public record AdmissionResult(String id, List<Change> changes, List<String> warnings) {
+/// @param losses what the changes take away or expose; the warnings have their texts too
+public record AdmissionResult(
+    String id, List<Change> changes, List<String> warnings, List<Loss> losses) {
+  public AdmissionResult(String id, List<Change> changes, List<String> warnings) {
+    this(id, changes, warnings, List.of());
+  }
+
   public AdmissionResult {
+    losses = List.copyOf(losses);
     changes = List.copyOf(changes);
     warnings = List.copyOf(warnings);
   }
@@ -19,6 +27,6 @@ public record AdmissionResult(String id, List<Change> changes, List<String> warn
   }
 
   public AdmissionResult with(List<String> warnings) {
-    return new AdmissionResult(id, changes, warnings);
+    return new AdmissionResult(id, changes, warnings, losses);
   }
 }

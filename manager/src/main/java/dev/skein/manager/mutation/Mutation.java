@@ -25,6 +25,11 @@ public sealed interface Mutation {
     return true;
   }
 
+  /// Whether its decision has the losses of the whole request already.
+  default boolean isReviewed() {
+    return false;
+  }
+
   /// What a repeated request needs for its answer, beyond the [AdmissionResult]'s id and warnings.
   /// It is stored, so it must be small and hold no secret.
   default ByteString answer() {

@@ -17,6 +17,7 @@ import dev.skein.manager.node.query.NodeProblems;
 import dev.skein.manager.node.query.ReplacementProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
+import dev.skein.manager.route.query.GuardProblems;
 import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.manager.service.query.DuplicateMacs;
 import dev.skein.manager.service.query.MemoryKills;
@@ -63,6 +64,7 @@ public final class ProblemFinder {
           GuestProblems::of,
           PortProblems::of,
           RouteProblems::of,
+          GuardProblems::of,
           DuplicateMacs::of,
           MemoryKills::of,
           StackProblems::of,

@@ -1,5 +1,6 @@
 package dev.skein.manager.rpc;
 
+import dev.skein.model.review.Consent;
 import dev.skein.proto.v1.AlertsGrpc;
 import dev.skein.proto.v1.ClusterVolumesGrpc;
 import dev.skein.proto.v1.ControlGrpc;
@@ -95,7 +96,7 @@ public record ChangeId(String id, long firstSentAt, boolean isReplayed) {
     return REPLAYED.contains(method.getFullMethodName());
   }
 
-  /// Sets [#CURRENT] for the calls that have an id.
+  /// Sets [#CURRENT] for the calls that have an id, and [Consent#CURRENT] for those with a consent.
   public static ServerInterceptor reading() {
     return new ServerInterceptor() {
       @Override
@@ -103,13 +104,19 @@ public record ChangeId(String id, long firstSentAt, boolean isReplayed) {
           ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
         var value = headers.get(HEADER);
         var parts = value == null ? null : VALUE.matcher(value);
-        if (parts == null || !parts.matches()) {
-          return next.startCall(call, headers);
+        var context = Context.current();
+        if (parts != null && parts.matches()) {
+          var since = parts.group(2) == null ? -1 : Long.parseLong(parts.group(2));
+          var id = new ChangeId(parts.group(1), since, isReplayed(call.getMethodDescriptor()));
+          context = context.withValue(CURRENT, id);
         }
-        var since = parts.group(2) == null ? -1 : Long.parseLong(parts.group(2));
-        var id = new ChangeId(parts.group(1), since, isReplayed(call.getMethodDescriptor()));
-        return Contexts.interceptCall(
-            Context.current().withValue(CURRENT, id), call, headers, next);
+        var consent = headers.get(Consent.KEY);
+        if (consent != null) {
+          context = context.withValue(Consent.CURRENT, Consent.parse(consent));
+        }
+        return value == null && consent == null
+            ? next.startCall(call, headers)
+            : Contexts.interceptCall(context, call, headers, next);
       }
     };
   }

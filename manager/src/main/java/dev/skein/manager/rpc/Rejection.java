@@ -2,16 +2,32 @@ package dev.skein.manager.rpc;
 
 import com.google.errorprone.annotations.FormatMethod;
 import dev.skein.model.access.Principals;
+import dev.skein.model.review.Consent;
+import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.Review;
 import dev.skein.proto.v1.UserRole;
+import io.grpc.Metadata;
 import io.grpc.Status;
 import io.grpc.StatusException;
+import java.util.List;
 
 /// A refused request. The message tells the user what is wrong, with the offending value, and what
 /// to do.
 public final class Rejection extends StatusException {
   private Rejection(Status.Code code, String message) {
     super(code.toStatus().withDescription(message));
+  }
+
+  private Rejection(String message, Metadata trailers) {
+    super(Status.FAILED_PRECONDITION.withDescription(message), trailers);
+  }
+
+  /// The change would cause losses that its user has not accepted.
+  public static Rejection unaccepted(List<Loss> losses) {
+    var trailers = new Metadata();
+    trailers.put(Consent.REVIEW, Review.newBuilder().addAllLosses(losses).build().toByteArray());
+    return new Rejection("nothing was changed, because the change causes losses", trailers);
   }
 
   public Status.Code code() {

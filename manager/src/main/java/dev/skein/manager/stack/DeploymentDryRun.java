@@ -10,9 +10,7 @@ import dev.skein.manager.service.reconcile.ReconcilePlanner;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.model.route.LabelRoutes;
-import dev.skein.model.route.Routes;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
@@ -20,9 +18,7 @@ import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.FieldChange;
 import dev.skein.proto.v1.NetworkSpec;
-import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackAction;
 import dev.skein.proto.v1.StackChange;
@@ -39,7 +35,6 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.UnaryOperator;
 
@@ -93,12 +88,6 @@ final class DeploymentDryRun {
         .forEach(this::outsider);
     if (revision.getPrune()) {
       answer.addAllWarnings(ResourceSteps.prune(scratch, name, definition));
-    }
-    // The steps have warned of updates, but not of removals and of services outside the stack.
-    for (var warning : DiskWarnings.between(first, scratch.state())) {
-      if (answer.getWarningsList().stream().noneMatch(said -> said.endsWith(warning))) {
-        answer.addWarnings(warning);
-      }
     }
     answer.addAllChanges(removals(first, scratch.state(), name));
   }
@@ -279,9 +268,6 @@ final class DeploymentDryRun {
       answer.addChanges(change(Kinds.SERVICE, serviceName, StackAction.STACK_ACTION_CREATE));
       return;
     }
-    var reopened = inMaintenance(running.getSpec());
-    reopened.removeAll(inMaintenance(step.spec()));
-    warn(subject, reopened.stream().map(each -> "this ends the maintenance of " + each).toList());
     var isNew = step.action() == ServiceDeployStep.Action.RECREATE;
     if (isNew) {
       warn(subject, List.of("its mode or runtime changes, so it is removed and created again"));
@@ -289,11 +275,6 @@ final class DeploymentDryRun {
     var update = change(Kinds.SERVICE, serviceName, StackAction.STACK_ACTION_UPDATE);
     addTasks(update.addAllFields(step.fields()), before, scratch.state(), running, isNew);
     answer.addChanges(update);
-  }
-
-  private static Set<String> inMaintenance(ServiceSpec spec) {
-    return new TreeSet<>(
-        spec.getRoutesList().stream().filter(Route::hasMaintenance).map(Routes::address).toList());
   }
 
   private void outsider(Service service) {

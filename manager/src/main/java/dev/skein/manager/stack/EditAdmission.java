@@ -21,6 +21,7 @@ import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackDefinition;
 import dev.skein.proto.v1.StackRevision;
 import dev.skein.proto.v1.UpdateObjectRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
@@ -94,9 +95,13 @@ final class EditAdmission {
   private Decision decide(Mutation mutation, String owner, long seenAt) throws Rejection {
     var admitted = TrialState.ADMISSION.admit(state, principal, mutation);
     answer.setSeenIndex(state.index()).addAllWarnings(admitted.warnings());
+    answer.addAllLosses(admitted.losses());
     var found = state.byName(Kinds.STACK, owner);
     var stack = found != null && found.getSpec().getName().equals(owner) ? found : null;
     var trial = new TrialState(state, now);
+    if (stack != null) {
+      stack = withDrift(trial, stack);
+    }
     for (var change : admitted.changes()) {
       var before = state.service(change.getUpdate().getService().getId());
       if (before == null) {
@@ -115,7 +120,7 @@ final class EditAdmission {
       }
     }
     if (answer.getChangesCount() == 0) {
-      return new Decision(answer.clearWarnings().build(), List.of());
+      return new Decision(answer.clearWarnings().clearLosses().build(), List.of());
     }
     if (stack != null) {
       addRevision(trial, stack, owner);
@@ -125,6 +130,40 @@ final class EditAdmission {
       throw Rejection.exhausted("the change is too large for one commit: deploy it from the file");
     }
     return decision;
+  }
+
+  /// Changes by `service update` get a revision of their own, so that a rollback of the edit keeps
+  /// them.
+  private Stack withDrift(TrialState trial, Stack stack) throws Rejection {
+    var latest = Stacks.latest(stack);
+    var isSettled =
+        latest.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED
+            || (Stacks.isDeploying(stack) && latest.getEdited() && latest.getRestores() == 0);
+    if (!isSettled
+        || FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE
+        || Stacks.definition(state, latest).getServicesList().stream()
+            .noneMatch(
+                wanted ->
+                    new ServiceDeployStep(state, stack, wanted, _ -> false, now).hasDrifted())) {
+      return stack;
+    }
+    var definition = running(state, stack).setId(ids.next()).build();
+    trial.apply(List.of(ChangeSets.create(Kinds.STACK_DEFINITION, definition)));
+    var revision =
+        StackRevision.newBuilder()
+            .setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYED)
+            .setDefinitionId(definition.getId())
+            .setEdited(true)
+            .setMessage("the stack as updates of its services had left it");
+    return StackRevisions.begun(StackRevisions.withCompleted(state, stack), revision, now);
+  }
+
+  private StackDefinition.Builder running(ClusterState source, Stack stack) throws Rejection {
+    var nothing = DeployStackRequest.newBuilder().setName(stack.getSpec().getName()).build();
+    var problems = new StackErrors();
+    var definition = new DefinitionBuilder(source, stack, nothing, key -> key, problems, now);
+    problems.throwAny();
+    return definition.definition();
   }
 
   /// Keeps a completed job from running again, and marks a service that the revision waits for.
@@ -168,12 +207,7 @@ final class EditAdmission {
           "the deployment of revision %d has failed, and this change does not complete it"
               .formatted(latest.getNumber()));
     }
-    var nothing = DeployStackRequest.newBuilder().setName(name).build();
-    var problems = new StackErrors();
-    var definition =
-        new DefinitionBuilder(trial.state(), stack, nothing, key -> key, problems, now)
-            .definition();
-    problems.throwAny();
+    var definition = running(trial.state(), stack);
     var untouched = new ArrayList<>(definition.getUntouchedList());
     untouched.removeAll(watched);
     definition.setId(ids.next()).clearUntouched().addAllUntouched(untouched);

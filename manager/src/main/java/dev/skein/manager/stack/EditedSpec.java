@@ -7,6 +7,7 @@ import dev.skein.common.text.UserText;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.route.RouteText;
 import dev.skein.model.route.Routes;
+import dev.skein.model.service.LiteralText;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EditServiceRequest;
 import dev.skein.proto.v1.Route;
@@ -23,6 +24,7 @@ final class EditedSpec {
     try {
       setVariables(spec.getTaskTemplateBuilder().getContainerSpecBuilder(), edit);
       setRoutes(spec, edit);
+      setImage(spec.getTaskTemplateBuilder(), edit);
       setResources(spec.getTaskTemplateBuilder(), edit);
     } catch (IllegalArgumentException wrongText) {
       throw invalid("%s", String.valueOf(wrongText.getMessage()));
@@ -43,7 +45,7 @@ final class EditedSpec {
       if (!name.matches("[^=\\s]+")) {
         throw invalid("a variable's name must not be empty, or have spaces or '='");
       }
-      var text = name + "=" + variable.getValue();
+      var text = name + "=" + LiteralText.of(variable.getValue());
       variables.replaceAll(each -> name(each).equals(name) ? text : each);
       if (!variables.contains(text)) {
         variables.add(text);
@@ -71,6 +73,15 @@ final class EditedSpec {
     var replaced = added.stream().map(Routes::address).toList();
     routes.removeIf(each -> replaced.contains(Routes.address(each)));
     spec.clearRoutes().addAllRoutes(routes).addAllRoutes(added);
+  }
+
+  private static void setImage(TaskSpec.Builder task, EditServiceRequest edit) {
+    if (edit.hasImage()) {
+      task.getContainerSpecBuilder().setImage(edit.getImage());
+      if (task.hasPlacement() || edit.getPlatformsCount() > 0) {
+        task.getPlacementBuilder().clearPlatforms().addAllPlatforms(edit.getPlatformsList());
+      }
+    }
   }
 
   private static void setResources(TaskSpec.Builder task, EditServiceRequest edit) {

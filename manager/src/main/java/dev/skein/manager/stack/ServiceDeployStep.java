@@ -183,6 +183,13 @@ final class ServiceDeployStep {
     return fields;
   }
 
+  /// Whether the service runs with other settings than the revision's.
+  boolean hasDrifted() {
+    return fields.stream()
+        .map(FieldChange::getPath)
+        .anyMatch(path -> !path.matches("Stopped|RegistryAuth|TaskTemplate.ForceUpdate"));
+  }
+
   /// A warning for each bind that stays in the place of a shipped mount.
   List<String> keptBinds() {
     return keptBinds;

@@ -9,11 +9,11 @@ import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.SharedVolumeAffinity;
+import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.route.traefik.TraefikHints;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.model.access.Principals;
 import dev.skein.model.cluster.FeatureLevels;
@@ -54,6 +54,7 @@ public final class StackAdmission {
   private static final Pattern NAME = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,62}");
   private static final int DEFINITION_BYTES = 500 << 10;
   private static final int AUTHS_BYTES = 64 << 10;
+  private static final int PASTED_BYTES = 101 << 10;
   private static final Duration TIMEOUT_MAX = Duration.ofDays(1);
   private static final int CHANGES_NAMED = 8;
 
@@ -99,6 +100,7 @@ public final class StackAdmission {
     var stack = StackRevisions.withCompleted(state, withAuths(storedOrNew(state, name), request));
     requireNotRemoved(state, stack);
     var renewed = withDefaults(state, ExpiringStacks.renewed(state, stack, request, now), request);
+    renewed = withPasted(state, renewed, request);
     var problems = new StackErrors();
     var timeout =
         request.hasTimeout() ? Times.duration(request.getTimeout()) : StackRevisions.TIMEOUT;
@@ -279,8 +281,8 @@ public final class StackAdmission {
     var answer =
         DeployStackResponse.newBuilder()
             .addAllChanges(DeploymentDryRun.removals(state, trial.state(), name))
-            .addAllWarnings(DiskWarnings.between(state, trial.state()))
             .addAllWarnings(warnings);
+    DeploymentReview.tell(answer, ChangeReview.of(state, trial.state()));
     if (volumes) {
       answer.setExpiresAt(Times.timestamp(now));
     }
@@ -326,13 +328,27 @@ public final class StackAdmission {
         : stack.toBuilder().setDefaultsLevel(level).build();
   }
 
+  /// A deployment of some services leaves the text, which still describes the others.
+  private static Stack withPasted(ClusterState state, Stack stack, DeployStackRequest request)
+      throws Rejection {
+    if (request.getPasted().getSerializedSize() > PASTED_BYTES) {
+      throw invalid("the pasted text is longer than %d bytes", PASTED_BYTES);
+    }
+    if (request.hasPasted()
+        && FeatureLevels.level(state.cluster()) >= Feature.FEATURE_MEANINGS_VALUE) {
+      return stack.toBuilder().setPasted(request.getPasted()).build();
+    }
+    return request.getOnlyCount() > 0 ? stack : stack.toBuilder().clearPasted().build();
+  }
+
   /// Earlier logins stay, for the images that a rollback brings back.
   private static Stack withAuths(Stack stack, DeployStackRequest request) throws Rejection {
     var changed = stack.toBuilder();
     request
         .getRegistryAuthsMap()
         .forEach((host, auth) -> changed.putRegistryAuths(ImageName.hostOf(host), auth));
-    if (changed.clone().clearRevisions().build().getSerializedSize() > AUTHS_BYTES) {
+    if (changed.clone().clearRevisions().clearPasted().clearHeldRoutes().build().getSerializedSize()
+        > AUTHS_BYTES) {
       throw invalid("the stack's logins for registries are longer than %d bytes", AUTHS_BYTES);
     }
     return changed.build();
@@ -376,6 +392,7 @@ public final class StackAdmission {
     if (DeployerRights.limits(principal)) {
       new DeployerRights(principal, state, trial.state()).check(trial.changes(), logins::contains);
     }
+    DeploymentReview.tell(dryRun.answer(), DeploymentReview.of(state, trial, stack));
     return dryRun;
   }
 

@@ -4,6 +4,7 @@ import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_DONE;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
 
+import dev.skein.common.text.UserText;
 import dev.skein.common.time.GoDuration;
 import dev.skein.common.time.Times;
 import dev.skein.manager.access.write.DeployerRights;
@@ -14,6 +15,8 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.Wakeup;
+import dev.skein.manager.review.LossNotices;
+import dev.skein.manager.review.Losses;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
@@ -22,6 +25,7 @@ import dev.skein.model.network.Ports;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
@@ -56,6 +60,8 @@ public final class StackPlanner implements Planner {
   /// A step ends when its changes have this size.
   static final int STEP_BYTES = 128 << 10;
 
+  private static final int LOSSES_NAMED = 3;
+
   private final IdSource ids;
 
   public StackPlanner(IdSource ids) {
@@ -81,8 +87,19 @@ public final class StackPlanner implements Planner {
         after = StackRevisions.failed(state, stack, failure, List.of(), now);
       }
       if (!trial.changes().isEmpty() || !after.equals(stack)) {
+        var isDone = Stacks.latest(after).getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
+        var held = HeldRoutes.after(state, trial.state(), stack, isDone);
+        after = after.toBuilder().clearHeldRoutes().addAllHeldRoutes(held).build();
+        var losses = DeploymentReview.ofAutomaticRollback(trial, stack, after);
+        if (!losses.isEmpty()) {
+          var rollback = Stacks.latest(after).toBuilder();
+          var told = "; " + UserText.some(Losses.texts(losses), LOSSES_NAMED);
+          after =
+              StackRevisions.withLatest(after, rollback.setMessage(rollback.getMessage() + told));
+        }
         changes.add(ChangeSets.update(Kinds.STACK, after));
         changes.addAll(trial.changes());
+        changes.addAll(LossNotices.recording(state, losses, LossNotices.AUTOMATIC, now));
         // The stack's change causes the next round, in which the other stacks have their turn.
         break;
       }

@@ -6,11 +6,13 @@ import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.ChangeId;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.model.access.Principals;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.review.Consent;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
@@ -177,6 +179,8 @@ public record StackRequests(
       return earlier;
     }
     var decision = change.on(state);
+    // A client that tries its request before a build learns of the losses before that build.
+    Losses.requireAccepted(Consent.CURRENT.get(), decision.answer().getLossesList());
     if (dryRun || decision.changes().isEmpty()) {
       return decision.answer();
     }
@@ -262,7 +266,7 @@ public record StackRequests(
     /// The changed fields may have the values of variables, so only the changed objects are named.
     @Override
     public ByteString answer() {
-      var brief = response().toBuilder();
+      var brief = response().toBuilder().clearLosses();
       brief.getChangesBuilderList().forEach(StackChange.Builder::clearFields);
       if (brief.build().getSerializedSize() > ANSWER_BYTES_MAX) {
         brief.clearChanges().clearWarnings();
@@ -273,7 +277,13 @@ public record StackRequests(
 
     @Override
     public AdmissionResult decide(ClusterState state) throws Rejection {
-      return new AdmissionResult(name, on(state).nextSet(), List.of());
+      var next = on(state);
+      return new AdmissionResult(name, next.nextSet(), List.of(), next.answer().getLossesList());
+    }
+
+    @Override
+    public boolean isReviewed() {
+      return true;
     }
   }
 }

@@ -1,10 +1,12 @@
 package dev.skein.manager.stack;
 
+import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.route.Routes;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.DeploymentState;
@@ -151,7 +153,10 @@ final class StackRevisions {
     var revision =
         ended(stack, services)
             .setState(DeploymentState.DEPLOYMENT_STATE_FAILED)
-            .setMessage(SpecDiff.shortened(failure.message(), MESSAGE_CHARACTERS) + data(stack))
+            .setMessage(
+                SpecDiff.shortened(failure.message(), MESSAGE_CHARACTERS)
+                    + data(stack)
+                    + closed(stack))
             .setFailedTaskId(failure.taskId());
     if (!revision.getRollbackOnFailure() || hasChangedNothing(Stacks.latest(stack))) {
       return withLatest(stack, revision);
@@ -174,6 +179,13 @@ final class StackRevisions {
   /// Whether the revision has not got beyond taking or copying a checkpoint.
   static boolean hasChangedNothing(StackRevision revision) {
     return !revision.getAwaited().isEmpty() && !revision.getRevert().getStopping();
+  }
+
+  private static String closed(Stack stack) {
+    var held = stack.getHeldRoutesList().stream().map(Routes::address).toList();
+    return held.isEmpty()
+        ? ""
+        : "; until a deployment guards it again, %s stays closed".formatted(UserText.some(held, 3));
   }
 
   /// Says how a failure of the latest revision leaves the stack's data.

@@ -14,6 +14,7 @@ import dev.skein.proto.v1.StackRequest;
 import dev.skein.proto.v1.StackRevision;
 import dev.skein.proto.v1.StackStatus;
 import dev.skein.proto.v1.StackSummary;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.time.Instant;
@@ -84,6 +85,15 @@ public final class StackViews {
   }
 
   /// Returns the revisions, as the caller may read them.
+  public static StackHistory pasted(ReadScope scope, String name) throws Rejection {
+    Rejection.requireRole(UserRole.USER_ROLE_DEPLOYER);
+    var stack = stack(scope, name);
+    if (!scope.mayChangeStack(name)) {
+      throw Rejection.forbidden("stack %s is not one of yours", name);
+    }
+    return StackHistory.newBuilder().setPasted(stack.getPasted()).build();
+  }
+
   public static StackHistory history(ReadScope scope, String name, Instant now) throws Rejection {
     var stack = stack(scope, name);
     var history = StackHistory.newBuilder();

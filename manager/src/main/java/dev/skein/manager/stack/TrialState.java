@@ -54,7 +54,7 @@ final class TrialState {
 
   /// Validates a mutation as if a user had asked for it, without applying it.
   AdmissionResult check(Mutation mutation) throws Rejection {
-    return ADMISSION.admit(state, mutation);
+    return ADMISSION.validate(state, mutation);
   }
 
   /// Validates and applies a mutation.

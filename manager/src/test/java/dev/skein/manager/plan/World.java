@@ -44,6 +44,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Random;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -58,6 +59,12 @@ public final class World {
   private Watch watch = store.watch();
   private ControlCore core = new ControlCore(Planners.create(ids), store.state());
   private Instant now = Instant.parse("2026-01-01T00:00:00Z");
+  private Consumer<ClusterState> afterPlan = _ -> {};
+
+  /// Shows the state after each commit of the planners.
+  public void afterEachPlan(Consumer<ClusterState> observer) {
+    afterPlan = observer;
+  }
 
   public Instant now() {
     return now;
@@ -320,7 +327,10 @@ public final class World {
         core.observe(event);
       }
       var sets = core.plan(now);
-      sets.forEach(store::commit);
+      for (var set : sets) {
+        store.commit(set);
+        afterPlan.accept(state());
+      }
       if (sets.isEmpty() && !core.hasWork(now)) {
         return this;
       }

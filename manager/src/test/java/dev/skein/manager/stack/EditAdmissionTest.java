@@ -223,7 +223,7 @@ final class EditAdmissionTest extends StackWorld {
     assertThatThrownBy(() -> edit(mode("web", "fast").setSeenIndex(seen)))
         .hasMessageContaining("service web has changed since");
     assertThatThrownBy(() -> editKey("second", seen)).hasMessageContaining("service web has");
-    assertThat(edit(mode("db", "fast").setSeenIndex(seen)).getRevision()).isEqualTo(2);
+    assertThat(edit(mode("db", "fast").setSeenIndex(seen)).getRevision()).isEqualTo(3);
     var later = world.state().index();
     editKey("second", later);
     assertThatThrownBy(() -> editKey("third", later)).hasMessageContaining("secret key has");

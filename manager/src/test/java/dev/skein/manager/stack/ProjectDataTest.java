@@ -122,7 +122,7 @@ class ProjectDataTest extends StackWorld {
     container("db").getMountsBuilder(0).setSource("data");
     assertThat(dryRun().answer().getWarningsList())
         .containsExactly(
-            "service db: db no longer mounts the volume %s on node b, where its data stays"
+            "db no longer mounts the volume %s on node b, where its data stays"
                 .formatted(ANONYMOUS));
   }
 

@@ -178,7 +178,51 @@ class TraefikLabelsTest extends StackWorld {
     assertThat(routes(warning))
         .containsExactly(
             "a.test:80,basic-auth=<SECRET>,request-header=Authorization:<VALUE>,"
-                + "forward-auth=<HOST>/verify");
+                + "forward-auth=<HOST>/verify,<GUARD>");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          PathPrefix(`/wp-login`) | 0 | a.test:80,allow=10.0.0.1 a.test/wp-login:80,allow=10.0.0.1
+          PathPrefix(`/admin/`)   | 0 | a.test:80 a.test/admin:80,allow=10.0.0.1
+          Path(`/admin`)          | 0 | a.test:80 a.test/admin:80,allow=10.0.0.1
+          PathRegexp(`^/a.*`)     | 0 | a.test:80,allow=10.0.0.1
+          PathPrefix(`/wp-login`) | 99 | a.test:80 a.test/wp-login:80,allow=10.0.0.1
+          """)
+  void aProposalOpensNoMoreThanTheLabels(String rule, int priority, String proposed)
+      throws Rejection {
+    label(
+        "web",
+        """
+        http.routers.all.rule=Host(`a.test`)
+        http.routers.all.priority=%d
+        http.routers.staff.rule=Host(`a.test`) && %s
+        http.routers.staff.middlewares=lan
+        http.middlewares.lan.ipallowlist.sourcerange=10.0.0.1
+        http.services.web.loadbalancer.server.port=80
+        """
+            .formatted(priority, rule));
+
+    assertThat(routes(warning())).containsExactly(proposed.split(" "));
+  }
+
+  @Test
+  void anOpenPathDoesNotOpenThePathsBelowIt() throws Rejection {
+    label(
+        "web",
+        """
+        http.routers.all.rule=Host(`a.test`)
+        http.routers.all.middlewares=staff@file
+        http.routers.health.rule=Host(`a.test`) && Path(`/health`)
+        http.routers.open.rule=Host(`a.test`) && PathPrefix(`/public`)
+        http.services.web.loadbalancer.server.port=80
+        """);
+
+    assertThat(routes(warning()))
+        .containsExactly("a.test:80,<GUARD>", "a.test/health:80,<GUARD>", "a.test/public:80");
   }
 
   @Test

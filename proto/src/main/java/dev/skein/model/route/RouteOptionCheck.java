@@ -54,6 +54,14 @@ final class RouteOptionCheck {
     require(
         age.getSeconds() >= 0 && age.getSeconds() <= HSTS_MAX.toSeconds() && age.getNanos() == 0,
         "hsts takes whole seconds from 0s to 100 years");
+    if (!route.getUserHeader().isEmpty()) {
+      require(!route.getBasicAuthSecret().isEmpty(), "user-header goes with basic-auth");
+      checkNames("user-header", List.of(route.getUserHeader()));
+      require(
+          !route.getUserHeader().matches("(?i)host|authorization|cookie"),
+          "user-header can't be Host, Authorization or Cookie");
+    }
+    require(!route.getAddSlash() || !route.getPath().isEmpty(), "add-slash needs a path");
     if (route.hasRedirect()) {
       checkRedirect(route);
     }

@@ -31,16 +31,26 @@ public final class RouteText {
   private static final List<String> SWITCHES =
       words(
           "strip-prefix allow-http h2c sticky access-log hsts cors maintenance https compress"
-              + " prefer-local");
+              + " prefer-local add-slash");
   private static final List<String> SETTINGS =
       words(
           """
           host path port tls certificate max-body max-rate response-timeout idle-timeout allow
           basic-auth redirect redirect-status request-header response-header maintenance-allow
-          forward-auth auth-header auth-sign-in
+          forward-auth auth-header auth-sign-in user-header
           """);
   private static final List<String> REPEATABLE =
       words("allow request-header response-header cors maintenance-allow auth-header");
+  private static final String REMOVAL = "no-";
+
+  /// The options that mean nothing without another one.
+  private static final Map<String, List<String>> DEPENDENTS =
+      Map.of(
+          "maintenance", words("maintenance-allow"),
+          "forward-auth", words("auth-header auth-sign-in"),
+          "basic-auth", words("user-header"),
+          "redirect", words("redirect-status"));
+
   private static final Pattern OPTION = Pattern.compile("(?s)[\\w-]+\\s*=.*");
   private static final Pattern SCHEME = Pattern.compile("(?s)[A-Za-z][A-Za-z0-9]*://.*");
   private static final Pattern TWO_PORTS = Pattern.compile("[^:/]+:[0-9]+:[0-9]+");
@@ -70,6 +80,66 @@ public final class RouteText {
   /// The [Routes#address] in a route's text, which may lack the port.
   public static String address(String text) {
     return Routes.address(read(options(text)));
+  }
+
+  /// Returns the address of the route that a text for [#changed] names.
+  public static String addressOfChange(String text) {
+    var named = options(text).stream().filter(option -> key(option).matches("host|path"));
+    return Routes.address(read(named.toList()));
+  }
+
+  /// Returns the route with the options of the text in place of its own options of those names.
+  /// A header replaces only the header of its name. `no-OPTION` removes an option, and
+  /// `no-OPTION=VALUE` one of its values.
+  public static Route changed(Route present, String text) {
+    var options = options(format(present));
+    var added = new ArrayList<Map.Entry<String, String>>();
+    var removed = new HashSet<String>();
+    for (var option : options(text)) {
+      if (key(option).startsWith(REMOVAL)) {
+        var key = key(option).substring(REMOVAL.length());
+        remove(options, key, option.getValue());
+        removed.add(option.getValue().isEmpty() ? key : "");
+      } else {
+        options.removeIf(old -> key(old).equals(key(option)) && slot(old).equals(slot(option)));
+        added.add(option);
+      }
+    }
+    for (var option : added) {
+      require(!removed.contains(key(option)), key(option) + " is both set and removed");
+      options.add(option);
+    }
+    return parse(options);
+  }
+
+  private static void remove(List<Map.Entry<String, String>> options, String key, String value) {
+    if (!SWITCHES.contains(key) && !SETTINGS.contains(key)) {
+      throw unknown(key);
+    }
+    require(!key.matches("host|path"), "a route keeps its host and its path");
+    if (value.isEmpty()) {
+      var dependents = DEPENDENTS.getOrDefault(key, List.of());
+      options.removeIf(old -> key(old).equals(key) || dependents.contains(key(old)));
+      return;
+    }
+    require(REPEATABLE.contains(key), REMOVAL + key + " takes no value");
+    require(
+        options.removeIf(
+            old ->
+                key(old).equals(key)
+                    && value.equalsIgnoreCase(slot(old).isEmpty() ? old.getValue() : slot(old))),
+        "the route's %s has no such value".formatted(key));
+  }
+
+  /// The name of the header that an option sets; "" for another option.
+  private static String slot(Map.Entry<String, String> option) {
+    return key(option).matches("(request|response)-header")
+        ? LetterCase.lower(option.getValue().split(":", 2)[0].strip())
+        : "";
+  }
+
+  private static String key(Map.Entry<String, String> option) {
+    return LetterCase.lower(option.getKey()).replace('_', '-');
   }
 
   private static List<Map.Entry<String, String>> options(String text) {
@@ -124,7 +194,7 @@ public final class RouteText {
     var seen = new HashSet<String>();
     var before = "";
     for (var option : options) {
-      var key = LetterCase.lower(option.getKey()).replace('_', '-');
+      var key = key(option);
       if (!SWITCHES.contains(key) && !SETTINGS.contains(key)) {
         // This may be the rest of a header's value, and so a part of a credential.
         require(
@@ -224,6 +294,8 @@ public final class RouteText {
       case "https" -> route.setHttps(isOn(key, value));
       case "compress" -> route.setCompress(isOn(key, value));
       case "prefer-local" -> route.setPreferLocal(isOn(key, value));
+      case "user-header" -> route.setUserHeader(value);
+      case "add-slash" -> route.setAddSlash(isOn(key, value));
       default -> throw unknown(key);
     }
   }
@@ -330,6 +402,8 @@ public final class RouteText {
     add(text, route.getHttps(), "https");
     add(text, route.getCompress(), "compress");
     add(text, route.getPreferLocal(), "prefer-local");
+    add(text, !route.getUserHeader().isEmpty(), "user-header=" + route.getUserHeader());
+    add(text, route.getAddSlash(), "add-slash");
     return text.toString();
   }
 

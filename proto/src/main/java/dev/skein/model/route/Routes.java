@@ -5,6 +5,7 @@ import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.RouteMaintenance;
 import dev.skein.proto.v1.RouteTarget;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.RoutingConfig;
@@ -40,6 +41,9 @@ public final class Routes {
   /// Stands for the managers where the route of their API needs a service's id and name. No service
   /// can have it.
   public static final String API_SERVICE = "(managers)";
+
+  /// No client has this address.
+  static final String NOBODY = "0.0.0.0/32";
 
   /// Reserved names (RFC 6761, 6762 and 8375), and customary ones that are not in the public DNS.
   private static final List<String> PRIVATE_SUFFIXES =
@@ -101,6 +105,31 @@ public final class Routes {
         || route.hasForwardAuth()
         || route.getHttps()
         || route.getCompress();
+  }
+
+  /// Whether the route has an option that nodes and clients below `FEATURE_MEANINGS` don't know.
+  public static boolean hasNewestOptions(Route route) {
+    return route.getPreferLocal() || route.getAddSlash() || !route.getUserHeader().isEmpty();
+  }
+
+  /// Whether the replicas learn from a header who the route's user is.
+  public static boolean namesUser(Route route) {
+    return route.hasForwardAuth() || !route.getUserHeader().isEmpty();
+  }
+
+  /// Returns a route with the same address and TLS that serves nobody.
+  public static Route closed(Route route) {
+    var closed =
+        Route.newBuilder()
+            .setHost(route.getHost())
+            .setPath(route.getPath())
+            .setTargetPort(route.getTargetPort())
+            .setTls(route.getTls())
+            .setCertificateSecret(route.getCertificateSecret())
+            .setAllowHttp(route.getAllowHttp());
+    return route.getTls() == RouteTls.ROUTE_TLS_PASSTHROUGH
+        ? closed.addAllow(NOBODY).build()
+        : closed.setMaintenance(RouteMaintenance.newBuilder().setOn(true)).build();
   }
 
   public static boolean isWildcard(String host) {

@@ -37,6 +37,10 @@ final class SharedClusterStoryTest {
   final class Route extends RouteStory {}
 
   @Nested
+  @Order(21)
+  final class Review extends ReviewStory {}
+
+  @Nested
   @Order(47)
   final class Restart extends RestartStory {}
 

@@ -85,6 +85,11 @@ final class ExecService extends ExecGrpc.ExecImplBase {
     if (run.hasCopy()) {
       return new CopySession(containers, runtimes, run.getCopy());
     }
+    if (run.getConfig().getPort() != 0) {
+      var status = containers.taskStatus(run.getTarget());
+      return new CommandSession(
+          ForwardedConnection.open(status, run.getConfig().getPort()), false, clock);
+    }
     var runtime = TaskRuntime.holding(runtimes, run.getTarget());
     var console = run.getConfig().getConsole();
     var command =
@@ -95,7 +100,7 @@ final class ExecService extends ExecGrpc.ExecImplBase {
   }
 
   private void announce(ExecRun run, String action, Map<String, String> details) {
-    if (!run.hasAttach() && !run.hasCopy()) {
+    if (!run.hasAttach() && !run.hasCopy() && run.getConfig().getPort() == 0) {
       containers
           .byId(run.getTarget())
           .ifPresent(container -> containers.events().publish(container, action, details));

@@ -4,6 +4,7 @@ import dev.skein.common.time.Times;
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NetworkSettings;
+import dev.skein.proto.v1.TaskStatus;
 import dev.skein.worker.agent.health.OneOffHealthChecks;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.local.BlockingCalls;
@@ -247,5 +248,14 @@ final class NodeContainers implements ContainerAccess.Listener {
     if (end != null) {
       end.join();
     }
+  }
+
+  /// Returns the status of a running task of this node.
+  TaskStatus taskStatus(String taskId) throws IOException {
+    var task = tasks.apply(taskId);
+    if (task == null || task.status().getContainerStatus().getPid() == 0) {
+      throw new IOException("task " + taskId + " does not run");
+    }
+    return task.status();
   }
 }

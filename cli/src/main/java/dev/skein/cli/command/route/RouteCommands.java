@@ -39,6 +39,7 @@ public final class RouteCommands {
             "maintenance",
             "Show a maintenance page in place of a route",
             RouteMaintenanceCommand::leaf),
+        new Entry("public", "List all that strangers can reach", RoutePublicCommand::leaf),
         new Entry("renew", "Order certificates from the CA now", RouteRenewCommand::leaf),
         new Entry("ca", "Print the root of the internal certificates", RouteCommands::ca));
   }
@@ -64,6 +65,7 @@ public final class RouteCommands {
             .column("Service", RouteSummary::getServiceName)
             .column("Replicas", RouteCommands::replicas)
             .column("Certificate", RouteSummary::getCertificate)
+            .column("Guard", RouteCommands::guard)
             .field("URL", RouteSummary::getUrl)
             .field("Problem", RouteSummary::getProblem)
             .field("Problems", route -> String.join(" ", problems(route)))
@@ -89,6 +91,11 @@ public final class RouteCommands {
 
   private static String address(RouteSummary route) {
     return route.getHost() + route.getPath();
+  }
+
+  /// An older leader names no guards, so the cell stays empty for a route without one.
+  private static String guard(RouteSummary route) {
+    return String.join(", ", route.getGuardsList());
   }
 
   private static String replicas(RouteSummary route) {

@@ -24,7 +24,7 @@ final class PortFlags {
               "Publish a port: [[ADDRESS:]PUBLISHED:]TARGET[/tcp|udp|sctp], or"
                   + " published=,target=,protocol=,mode=ingress|host; the long form also takes"
                   + " address=IP, proxy-protocol=v1|v2, policy=local, affinity=client, app=http,"
-                  + " max-rate=N, max-connections=N")
+                  + " max-rate=N, max-connections=N, allow=CIDR")
           .reading(PublishedPort::parse);
 
   private PortFlags() {}
@@ -102,9 +102,12 @@ final class PortFlags {
     String address = Json.text(port, "HostAddr");
     StringBuilder text = new StringBuilder(address.isEmpty() ? "" : ", address=" + address);
     for (PortOption option : PortOption.values()) {
-      String value = Json.text(port, "Options." + option.field());
-      if (!value.isEmpty()) {
-        text.append(", ").append(option.key()).append('=').append(value);
+      String path = "Options." + option.field();
+      for (String value :
+          option == PortOption.ALLOW ? Json.texts(port, path) : List.of(Json.text(port, path))) {
+        if (!value.isEmpty()) {
+          text.append(", ").append(option.key()).append('=').append(value);
+        }
       }
     }
     return text.toString();

@@ -18,6 +18,7 @@ import dev.skein.model.route.RouteText;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Route;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 
 /// The options for a service's routes. The JSON of plain routes is written by hand, because
@@ -34,8 +35,16 @@ final class RouteFlags {
                   + " redirect=TARGET, redirect-status=, request-header=NAME:VALUE,"
                   + " response-header=NAME:VALUE, hsts[=AGE], cors[=ORIGIN], compress, https,"
                   + " maintenance[=SECRET], maintenance-allow=CIDR, forward-auth=HOST[/PATH],"
-                  + " auth-header=NAME, auth-sign-in=URL, prefer-local")
+                  + " auth-header=NAME, auth-sign-in=URL, prefer-local, user-header=NAME,"
+                  + " add-slash")
           .reading(RouteText::parse);
+
+  static final Flag SET =
+      Flag.list(
+          "route-set",
+          "route",
+          "Change single options of a route and keep its others: HOST[/PATH][:PORT],OPTION,...;"
+              + " no-OPTION removes one");
 
   private RouteFlags() {}
 
@@ -79,6 +88,27 @@ final class RouteFlags {
       }
       spec.add("Routes", routes);
     }
+    for (String text :
+        arguments.has("route-set") ? arguments.texts("route-set") : List.<String>of()) {
+      change(routes, text);
+    }
+  }
+
+  private static void change(JsonArray routes, String text) {
+    try {
+      String address = RouteText.addressOfChange(text);
+      int index = find(routes, address);
+      if (index < 0) {
+        throw new UsageException(
+            "the service has no route " + address + ": add it with --route-add");
+      }
+      JsonObject present = routes.get(index).getAsJsonObject();
+      routes.set(
+          index,
+          json(RouteText.changed(ProtoJson.fromAnswer(present, Route.getDefaultInstance()), text)));
+    } catch (IllegalArgumentException e) {
+      throw new UsageException("invalid --route-set: " + e.getMessage());
+    }
   }
 
   private static String address(String text) {
@@ -114,7 +144,7 @@ final class RouteFlags {
   }
 
   static JsonObject json(Route route) {
-    if (Routes.hasNewerOptions(route) || route.getPreferLocal()) {
+    if (Routes.hasNewerOptions(route) || Routes.hasNewestOptions(route)) {
       return ProtoJson.toJson(route);
     }
     JsonObject json = new JsonObject();

@@ -44,8 +44,9 @@ public final class RouteMaintenanceCommand {
     if (arguments.is("off") && (arguments.has("page") || arguments.has("allow"))) {
       throw new UsageException("--off does not go with --page and --allow");
     }
+    var all = client.get("/skein/v1/routes", RouteList.getDefaultInstance()).getRoutesList();
     var id =
-        client.get("/skein/v1/routes", RouteList.getDefaultInstance()).getRoutesList().stream()
+        all.stream()
             .filter(each -> address.equals(each.getHost() + each.getPath()))
             .map(RouteSummary::getServiceId)
             .filter(each -> !each.isEmpty())
@@ -64,6 +65,18 @@ public final class RouteMaintenanceCommand {
         && sent.get("Labels") instanceof JsonObject labels
         && labels.has(ConvertedStack.STACK_LABEL)) {
       context.warn("the stack's next deployment ends the maintenance, unless its file has it too");
+    }
+    var host = address.split("/", 2)[0];
+    var open =
+        all.stream()
+            .filter(each -> each.getHost().equals(host) && !each.getMaintenance())
+            .filter(each -> each.getRedirect().isEmpty())
+            .map(each -> each.getHost() + each.getPath())
+            .filter(each -> !each.equals(address))
+            .sorted()
+            .toList();
+    if (!arguments.is("off") && !open.isEmpty()) {
+      context.warn("these routes of the host stay open: " + String.join(", ", open));
     }
     context.println(address);
     return ExitCode.SUCCESS;

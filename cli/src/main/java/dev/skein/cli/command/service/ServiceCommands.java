@@ -11,6 +11,7 @@ import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.ForEachArgument;
@@ -76,7 +77,8 @@ public final class ServiceCommands {
   }
 
   static Leaf rm() {
-    return Leaf.of("SERVICE [SERVICE...]", "Remove services and stop their tasks.")
+    return Leaf.of("[OPTIONS] SERVICE [SERVICE...]", "Remove services and stop their tasks.")
+        .flags(Confirmation.STRICT)
         .naming(Naming.SERVICES)
         .examples("skein service rm web")
         .calls(ForEachArgument.removing("/services"));

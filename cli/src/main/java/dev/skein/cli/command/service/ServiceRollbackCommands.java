@@ -10,6 +10,7 @@ import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.FailureException;
 import java.io.IOException;
 
@@ -28,7 +29,7 @@ final class ServiceRollbackCommands {
             "[OPTIONS] SERVICE",
             "Go back to the specification before a service's last update, and wait until its tasks"
                 + " are replaced.")
-        .flags(ServiceFlags.DETACH, ServiceFlags.QUIET)
+        .flags(ServiceFlags.DETACH, ServiceFlags.QUIET, Confirmation.STRICT)
         .naming(Naming.SERVICES)
         .examples("skein service rollback web", "skein service rollback --detach web")
         .calls(ROLLBACK);

@@ -7,6 +7,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
@@ -27,7 +28,7 @@ final class ServiceScaleCommand {
             "[OPTIONS] SERVICE=REPLICAS [SERVICE=REPLICAS...]",
             "Set how many tasks replicated services have, and wait until they run; of replicated"
                 + " jobs, how many have to complete.")
-        .flags(ServiceFlags.DETACH)
+        .flags(ServiceFlags.DETACH, Confirmation.STRICT)
         .naming(Naming.SERVICES)
         .examples("skein service scale web=5", "skein service scale --detach web=5 api=3")
         .calls(ServiceScaleCommand::run);

@@ -31,11 +31,13 @@ public final class ServiceUpdateCommand {
                 + " COMMAND with its arguments replaces the ones it has.")
         .flags(ServiceFlags.update())
         .flags(ImagePinning.FLAGS)
+        .flags(RouteFlags.SET, Confirmation.STRICT)
         .naming(Naming.SERVICES)
         .examples(
             "skein service update --image nginx:1.28 web",
             "skein service update --env-add MODE=fast --publish-add 8443:443 web",
             "skein service update --route-add example.com/api:8080,strip-prefix,max-body=10m web",
+            "skein service update --route-set example.com/api,hsts,no-max-body web",
             "skein service update --update-parallelism 2 --update-delay 10s --force web",
             "skein service update --update-canary 1 --image nginx:1.28 web",
             "skein service update web -- skein whoami --port 9000",
@@ -54,7 +56,7 @@ public final class ServiceUpdateCommand {
     }
     boolean rollback = arguments.is("rollback");
     if (rollback) {
-      arguments.warnOfOthers("rollback", "detach", "quiet");
+      arguments.warnOfOthers("rollback", "detach", "quiet", "strict");
       if (!command.isEmpty()) {
         arguments.warn("a new command has no effect with --rollback");
       }
@@ -155,6 +157,9 @@ public final class ServiceUpdateCommand {
       }
     }
     Confirmation.warnFirst(context, arguments, told);
+    if (!arguments.is("strict")) {
+      client.told(told);
+    }
     Json.texts(client.post(update.toString(), spec), "Warnings").stream()
         .filter(Predicate.not(told::contains))
         .forEach(context::warn);

@@ -15,6 +15,7 @@ import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
@@ -79,6 +80,7 @@ final class StackDeployCommands {
                     GoDuration::parseWithDays)
                 .byDefault(CHECKPOINT_DAYS + "d"),
             Flag.duration("timeout", "Fail if the stack is not healthy by then").byDefault("10m"))
+        .flags(Confirmation.STRICT)
         .flags(DeploymentProgress.FLAGS)
         .examples(
             "skein stack deploy",

@@ -72,7 +72,8 @@ final class StackHistoryCommands {
             Flag.of("to", "revision", "The revision to go back to", Flag::readPositive)
                 .byDefault("the last good one"),
             Flag.bool("checkpoint", "Also return the volumes to the data that revision left"),
-            Confirmation.FORCE)
+            Confirmation.FORCE,
+            Confirmation.STRICT)
         .flags(BindConflictCheck.FLAG)
         .flags(DeploymentProgress.FLAGS)
         .naming(StackLookup.NAMING)

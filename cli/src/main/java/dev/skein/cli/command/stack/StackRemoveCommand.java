@@ -5,6 +5,7 @@ import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
@@ -33,7 +34,8 @@ final class StackRemoveCommand {
                 + " until their tasks have stopped. Volumes stay, unless you give --volumes.")
         .flags(
             Flag.bool("detach", 'd', "Do not wait for the tasks to stop"),
-            Flag.bool("volumes", "Remove the stack's volumes too; old copies stay for a day"))
+            Flag.bool("volumes", "Remove the stack's volumes too; old copies stay for a day"),
+            Confirmation.STRICT)
         .naming(StackLookup.NAMING)
         .examples("skein stack rm shop")
         .calls(StackRemoveCommand::run);

@@ -25,6 +25,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +41,10 @@ final class RelativeBinds {
   private static final int NAME_CHARACTERS = 40;
   private static final int NAMED_MAX = 5;
 
+  /// Ends the paths that probably name a file, or a folder of settings such as `conf.d`.
+  private static final Pattern FILE_NAME =
+      Pattern.compile("([^/]\\.[A-Za-z]\\w{0,9}|[a-z]file|/\\.env)$");
+
   private final StackNamespace namespace;
   private final ComposeKey root;
   private final String outdated;
@@ -53,7 +58,8 @@ final class RelativeBinds {
     this.namespace = namespace;
     this.root = root;
     var all = new HashSet<Path>();
-    for (var bind : of(root)) {
+    var isPasted = namespace.project().pasted();
+    for (var bind : isPasted ? List.<ComposeKey>of() : of(root)) {
       var source = namespace.project().file(bind.get("source").text(), "use a volume").normalize();
       all.add(source);
       if (!bind.get("read_only").isTrue()) {
@@ -61,7 +67,8 @@ final class RelativeBinds {
       }
     }
     outdated = cluster.getOutdated();
-    layout = outdated.isEmpty() ? new BindLayout(namespace, all, written, cluster) : null;
+    layout =
+        outdated.isEmpty() && !isPasted ? new BindLayout(namespace, all, written, cluster) : null;
   }
 
   /// The relative binds of all services.
@@ -79,6 +86,10 @@ final class RelativeBinds {
   /// @param mount has the bind's source and target
   void map(ComposeKey bind, MountSpec.Builder mount, ServiceSpec.Builder spec) {
     var source = Path.of(mount.getSource()).normalize();
+    if (namespace.project().pasted()) {
+      mapPasted(bind, source, mount);
+      return;
+    }
     var kind = kind(bind, source, shown(source));
     spec.putShippedFrom(mount.getTarget(), source.toString());
     var home = layout == null ? null : layout.home(source);
@@ -100,6 +111,30 @@ final class RelativeBinds {
         options.setSeedImage(ship(source, null).tag());
       }
     }
+  }
+
+  /// A pasted file comes without its folder. A folder that only holds what the service writes needs
+  /// nothing from there, and gets the volume that a missing folder gets from the command.
+  private void mapPasted(ComposeKey bind, Path source, MountSpec.Builder mount) {
+    var directory = namespace.project().directory();
+    var overlaps =
+        of(root).stream()
+            .map(other -> Path.of(other.get("source").text()).normalize())
+            .anyMatch(other -> !other.equals(source) && source.startsWith(other));
+    if (mount.getReadOnly()
+        || overlaps
+        || source.equals(directory)
+        || !source.startsWith(directory)
+        || FILE_NAME.matcher(source.toString()).find()
+        || FILE_NAME.matcher(mount.getTarget()).find()) {
+      var advice = "use a volume for data, and a config with `content` for a file";
+      bind.error(ComposeProject.notPasted("files for " + shown(source), advice));
+      return;
+    }
+    var _ = volume(mount, namespace.stack() + "_" + name(relative(source)), source);
+    bind.warn(
+        "%s becomes the volume %s, which begins without the folder's files"
+            .formatted(shown(source), mount.getSource()));
   }
 
   /// The volumes that a mount of a folder has to show within that folder.

@@ -119,7 +119,8 @@ final class SkeinKeys {
         "affinity",
         "app",
         "max_rate",
-        "max_connections");
+        "max_connections",
+        "allow");
     var options = PortOptions.newBuilder();
     given.get("proxy_protocol").choice(ProxyProtocol.values()).ifPresent(options::setProxyProtocol);
     given.get("policy").choice(TrafficPolicy.values()).ifPresent(options::setPolicy);
@@ -127,6 +128,7 @@ final class SkeinKeys {
     given.get("app").choice(AppProtocol.values()).ifPresent(options::setApp);
     given.get("max_rate").smallCount().ifPresent(options::setMaxRate);
     given.get("max_connections").smallCount().ifPresent(options::setMaxConnections);
+    options.addAllAllow(given.get("allow").texts());
     var target = given.get("target").count();
     var published = given.get("published").count();
     var protocol = given.get("protocol").choice(Protocol.values()).orElse(Protocol.PROTOCOL_TCP);

@@ -91,7 +91,9 @@ record ComposeEntryRules(LoadContext reading, Path directory, Map<String, String
     // A home directory is no part of the project, and may hold credentials: it is not shipped.
     var inProject = !ScalarRules.isAbsolute(source) && !source.matches("~(/.*)?");
     if (inProject || (source.startsWith("/") && text(printedRelative).equals("true"))) {
-      requireFolder();
+      if (!inProject || List.of(source.split("/", -1)).contains("..")) {
+        requireFolder();
+      }
       put(mount, ComposeProject.RELATIVE, "true");
     }
   }

@@ -3,6 +3,7 @@ package dev.skein.cli.compose.read;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// What a command says about the project to read. Paths are relative to `workingDirectory`.
 ///
@@ -53,11 +54,19 @@ public record ComposeOptions(
         List.of(),
         "",
         name,
-        // A bind of ${PWD}/data is then relative, and so is refused.
+        // A bind of ${PWD}/data is then relative, and so names no path of a node.
         Map.of("PWD", "."),
         List.of(),
         false,
         Map.of(root.resolve("compose.yaml"), file, root.resolve(".env"), variables));
+  }
+
+  /// Returns the path of a pasted project's variables, or null unless it has some.
+  @Nullable Path pastedVariables() {
+    return pasted.keySet().stream()
+        .filter(file -> file.endsWith(".env") && !pasted.getOrDefault(file, "").isBlank())
+        .findFirst()
+        .orElse(null);
   }
 
   boolean isPasted() {

@@ -200,6 +200,14 @@ final class ProjectResolver {
     for (var file : files) {
       var path = Path.of(file instanceof Scalar scalar ? scalar.text() : text(file, "path"));
       if (context.has(path, Files::exists) || !text(file, "required").equals("false")) {
+        var variablesFile = context.options.pastedVariables();
+        if (variablesFile != null && !context.has(path, Files::exists)) {
+          var warning =
+              "a pasted file has no %s, so the service gets all of the variables in its place"
+                  .formatted(path.getFileName());
+          context.warn(file.place(), key + "." + filesKey, warning);
+          path = variablesFile;
+        }
         var raw = text(file, "format").equals("raw");
         EnvFile.read(context, path, file, key + "." + filesKey, raw, outside, found);
       }

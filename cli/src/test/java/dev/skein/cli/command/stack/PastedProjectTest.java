@@ -65,6 +65,40 @@ class PastedProjectTest {
   }
 
   @Test
+  void aRelativeFolderForDataBecomesAVolume() {
+    var request = read("services: {db: {image: db, volumes: ['./data:/data']}}", "");
+
+    assertThat(result.getErrorsList()).isEmpty();
+    assertThat(containers(request).getFirst().getMounts(0).getSource()).startsWith("shop_data");
+    assertThat(result.getWarningsList())
+        .anyMatch(it -> it.contains("becomes the volume shop_data"));
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "./data:/data:ro",
+        "./nginx.conf:/etc/nginx/x",
+        "./Caddyfile:/etc/caddy/Caddyfile",
+        "./init:/docker-entrypoint-initdb.d",
+        ".:/app",
+        "./data:/a, ./data/db:/b"
+      })
+  void aRelativeBindThatNeedsFilesIsRefused(String binds) {
+    read("services: {db: {image: db, volumes: ['%s']}}".formatted(binds.replace(", ", "', '")), "");
+
+    assertThat(result.getErrorsList()).singleElement().asString().contains("a pasted file has no");
+  }
+
+  @Test
+  void theVariablesStandForAnEnvFile() {
+    var request = read("services: {db: {image: db, env_file: stack.env}}", "MODE=fast");
+
+    assertThat(containers(request).getFirst().getEnvList()).containsExactly("MODE=fast");
+    assertThat(result.getWarningsList()).anyMatch(it -> it.contains("has no stack.env"));
+  }
+
+  @Test
   void theVariablesAreTheOnlyEnvironmentAndTheDotEnvFile() {
     var request =
         read(
@@ -117,9 +151,9 @@ class PastedProjectTest {
         "include: [FILE]",
         "services: {web: {build: FOLDER}}",
         "services: {web: {image: a, build: {context: ., dockerfile: FILE}}}",
-        "services: {web: {image: a, volumes: [./data:/data]}}",
+        "services: {web: {image: a, volumes: [./data:/data:ro]}}",
         "services: {web: {image: a, volumes: [..FOLDER:/data]}}",
-        "services: {web: {image: a, volumes: ['${PWD}/data:/data']}}",
+        "services: {web: {image: a, volumes: ['${PWD}/data:/data:ro']}}",
         "services: {web: {image: a, volumes: [~/data:/data]}}",
         "services: {web: {image: a, volumes: [{type: bind, source: FOLDER, target: /a, x-relative:"
             + " true}]}}",

@@ -152,7 +152,15 @@ public final class ExecEndpoints {
 
   private static ExecConfig checked(ExecConfig config) {
     var isConsole = config.getConsole() != Console.CONSOLE_UNSPECIFIED;
-    if (isConsole == (config.getCmdCount() > 0)) {
+    if (config.getPort() != 0) {
+      if (config.getPort() < 0
+          || config.getPort() > 65_535
+          || isConsole
+          || config.getTty()
+          || config.getCmdCount() > 0) {
+        throw badRequest("Port takes 1 to 65535, and goes with no command, console or terminal");
+      }
+    } else if (isConsole == (config.getCmdCount() > 0)) {
       throw badRequest(isConsole ? "a console takes no command" : "No exec command specified");
     }
     if (config.getSerializedSize() > CONFIG_BYTES_MAX) {

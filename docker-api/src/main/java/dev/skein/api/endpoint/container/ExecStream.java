@@ -95,6 +95,11 @@ final class ExecStream {
   Response start(ApiVersion version) throws Exception {
     var type = LogStream.contentType(version, isFramed());
     claim();
+    if (run.getConfig().getPort() != 0) {
+      // A forwarded connection has no place for a message, so a failure must be the answer.
+      var call = begin();
+      return new Response.Upgraded(type, (source, sink) -> carry(call, source, sink));
+    }
     // A client starts its container once it has the head, so an attach begins before the head. A
     // command starts after the head, as in Docker: that keeps head and output apart behind a proxy
     // too.

@@ -17,6 +17,8 @@ import dev.skein.model.image.ImageName;
 import dev.skein.model.service.Mode;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.ChangeResult;
+import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.EditServiceRequest;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeChange;
 import dev.skein.proto.v1.ObjectKind;
@@ -38,9 +40,30 @@ public record SpecPatchEndpoints(ControlClient control, RegistryEndpoints regist
         operation("POST /skein/v1/services/{id}/change", "service.change", DEPLOY)
             .takes(ServiceChange.class)
             .answers(ChangeResult.class, this::changeService),
+        operation("POST /skein/v1/services/{id}/edit", "service.edit", DEPLOY)
+            .takes(EditServiceRequest.class)
+            .answers(DeployStackResponse.class, this::editService)
+            .needsNewLeader(
+                "can't edit single settings: update skein on all managers, or use the command"),
         operation("POST /skein/v1/nodes/{id}/change", "node.change", ADMIN)
             .takes(NodeChange.class)
             .answers(ChangeResult.class, request -> inSequence(request, this::changeNode)));
+  }
+
+  private DeployStackResponse editService(ApiRequest<EditServiceRequest> request)
+      throws StatusException, InterruptedException {
+    var asked = request.body().toBuilder().setRef(request.parameter("id"));
+    var lookup = ChangeResult.newBuilder();
+    if (asked.hasImage()) {
+      var service = control.get(ObjectKind.OBJECT_KIND_SERVICE, asked.getRef()).getObject();
+      var task = service.getService().getSpec().getTaskTemplate().toBuilder();
+      setImage(task, asked.getImage(), request, lookup);
+      asked.setImage(task.getContainerSpec().getImage());
+      asked.clearPlatforms().addAllPlatforms(task.getPlacement().getPlatformsList());
+    }
+    var answer = control.call().editService(asked.build());
+    request.answerAt(answer.getIndex());
+    return answer.toBuilder().addAllWarnings(lookup.getWarningsList()).build();
   }
 
   private ChangeResult changeService(ApiRequest<ServiceChange> request) throws Exception {

@@ -5,7 +5,9 @@ import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
+import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.Operation;
+import dev.skein.proto.v1.Exposure;
 import dev.skein.proto.v1.ListRoutesRequest;
 import dev.skein.proto.v1.RenewRouteRequest;
 import dev.skein.proto.v1.RenewRouteResponse;
@@ -20,7 +22,10 @@ public record RouteEndpoints(ControlClient control) {
   public List<Operation<?, ?>> operations() {
     return Operation.needNewLeader(
         "has no routes: update skein on all managers",
-        operation("GET /skein/v1/routes", "route.list", VIEW).answers(RouteList.class, _ -> list()),
+        operation("GET /skein/v1/routes", "route.list", VIEW)
+            .answers(RouteList.class, _ -> list(false)),
+        operation("GET /skein/v1/exposure", "route.public", VIEW)
+            .answers(Exposure.class, _ -> exposure()),
         operation("POST /skein/v1/routes/renew", "route.renew", ADMIN)
             .takes(RenewRouteRequest.class)
             .answers(
@@ -31,8 +36,17 @@ public record RouteEndpoints(ControlClient control) {
                 _ -> control.call().getRouteRoot(RouteRootRequest.getDefaultInstance())));
   }
 
-  private RouteList list() throws StatusException, InterruptedException {
-    var pages = control.call().listRoutes(ListRoutesRequest.getDefaultInstance());
+  private Exposure exposure() throws StatusException, InterruptedException {
+    var list = list(true);
+    if (!list.hasExposure()) {
+      throw new ApiException(501, "the leader is too old for this: update skein on all managers");
+    }
+    return list.getExposure();
+  }
+
+  private RouteList list(boolean exposure) throws StatusException, InterruptedException {
+    var pages =
+        control.call().listRoutes(ListRoutesRequest.newBuilder().setExposure(exposure).build());
     var all = RouteList.newBuilder();
     for (var page = pages.read(); page != null; page = pages.read()) {
       all.mergeFrom(page);

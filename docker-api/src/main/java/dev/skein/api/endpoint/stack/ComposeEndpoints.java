@@ -20,6 +20,8 @@ import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.ListStacksRequest;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.PastedCompose;
+import dev.skein.proto.v1.PastedText;
+import dev.skein.proto.v1.StackRequest;
 import dev.skein.proto.v1.StoredImage;
 import dev.skein.state.StoredImages;
 import dev.skein.state.Tenant;
@@ -48,10 +50,18 @@ public record ComposeEndpoints(
   public List<Operation<?, ?>> operations() {
     var places = new Semaphore(AT_ONCE_MAX);
     return List.of(
+        operation("GET /skein/v1/stacks/{name}/compose", "stack.pasted", DEPLOY)
+            .answers(PastedText.class, this::pasted)
+            .needsNewLeader("has no stack objects: update skein on all managers"),
         operation("POST /skein/v1/stacks/{name}/compose", "stack.compose", DEPLOY)
             .takes(PastedCompose.class)
             .answers(ComposeResult.class, request -> limited(request, places))
             .needsNewLeader("has no stack objects: update skein on all managers"));
+  }
+
+  private PastedText pasted(ApiRequest<?> request) throws StatusException {
+    var asked = StackRequest.newBuilder().setName(request.parameter("name")).setPasted(true);
+    return control.call().getStackHistory(asked.build()).getPasted();
   }
 
   private ComposeResult limited(ApiRequest<PastedCompose> request, Semaphore places)
@@ -86,6 +96,7 @@ public record ComposeEndpoints(
       return result.build();
     }
     var asked = StackEndpoints.normalized(read.toBuilder());
+    asked.getPastedBuilder().setFile(pasted.getFile()).setVariables(pasted.getVariables());
     var answer = control.call().deployStack(asked.setDryRun(true).build());
     var digest = digest(answer);
     if (pasted.hasShown()) {

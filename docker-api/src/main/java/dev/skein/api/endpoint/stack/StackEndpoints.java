@@ -15,7 +15,6 @@ import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.EditSecretRequest;
-import dev.skein.proto.v1.EditServiceRequest;
 import dev.skein.proto.v1.ListStacksRequest;
 import dev.skein.proto.v1.RenewRunRequest;
 import dev.skein.proto.v1.RollbackStackRequest;
@@ -56,18 +55,9 @@ public record StackEndpoints(ControlClient control) {
   private List<Operation<?, ?>> ofEdits() {
     return Operation.needNewLeader(
         "can't edit single settings: update skein on all managers, or use the command",
-        operation("POST /skein/v1/services/{id}/edit", "service.edit", DEPLOY)
-            .takes(EditServiceRequest.class)
-            .answers(DeployStackResponse.class, this::editService),
         operation("POST /skein/v1/secrets/{id}/edit", "secret.edit", DEPLOY)
             .takes(EditSecretRequest.class)
             .answers(DeployStackResponse.class, this::editSecret));
-  }
-
-  private DeployStackResponse editService(ApiRequest<EditServiceRequest> request)
-      throws StatusException {
-    var asked = request.body().toBuilder().setRef(request.parameter("id"));
-    return indexed(request, control.call().editService(asked.build()));
   }
 
   private DeployStackResponse editSecret(ApiRequest<EditSecretRequest> request)

@@ -54,7 +54,7 @@ final class AllowedFields {
           PlacementPreference spread
           Platform architecture os
           PortConfig name protocol target_port published_port publish_mode options host_addr
-          PortOptions proxy_protocol policy affinity app max_rate max_connections
+          PortOptions proxy_protocol policy affinity app max_rate max_connections allow
           Privileges seccomp app_armor no_new_privileges
           ReplicatedJob max_concurrent total_completions
           ReplicatedMode replicas
@@ -64,7 +64,7 @@ final class AllowedFields {
           Route host path target_port strip_prefix tls certificate_secret allow_http h2c sticky_cookie
           Route max_body_bytes max_rate response_timeout idle_timeout allow basic_auth_secret
           Route access_log from_label redirect request_headers response_headers hsts cors
-          Route maintenance forward_auth https compress prefer_local
+          Route maintenance forward_auth https compress prefer_local user_header add_slash
           RouteForwardAuth address headers sign_in
           RouteHeader name value
           RouteMaintenance page_secret allow on

@@ -32,6 +32,9 @@ final class AlertPolicy {
   /// A problem that comes back later than this is a new one.
   private static final Duration REMEMBERED = Duration.ofHours(6);
 
+  /// A problem that lasts is told again after this time.
+  static final Duration REMINDER = Duration.ofDays(1);
+
   /// Only this many entries keep their causes, which a recovery repeats.
   private static final int CAUSES_MAX = 50;
 
@@ -79,7 +82,7 @@ final class AlertPolicy {
             .collect(Collectors.toSet());
     var unknown =
         unmuted.stream()
-            .filter(it -> !present.contains(it.getCausedBy()) && isNews(it, told, failing))
+            .filter(it -> !present.contains(it.getCausedBy()) && isNews(it, told, failing, wall))
             .toList();
     var ended = told.values().stream().filter(this::hasEnded).toList();
     if (ended.isEmpty() && unknown.stream().noneMatch(it -> hasLasted(it, after))) {
@@ -91,7 +94,8 @@ final class AlertPolicy {
         remember(
             unknown.stream().filter(it -> hasLasted(it, after.dividedBy(2))).toList(),
             told,
-            failing);
+            failing,
+            wall);
     if (begun.isEmpty() && recovered.isEmpty()) {
       return status;
     }
@@ -102,9 +106,10 @@ final class AlertPolicy {
     return status.toBuilder().clearTold().addAllTold(told.values()).setPending(message).build();
   }
 
-  /// A failover is told at once. Its end is not told, because the lost writes don't come back.
+  /// A failover and a removed protection are told at once, and have no end that could be told.
   private static boolean isEvent(Problem problem) {
-    return problem.getType() == ProblemType.PROBLEM_TYPE_FAILED_OVER;
+    return problem.getType() == ProblemType.PROBLEM_TYPE_FAILED_OVER
+        || problem.getType() == ProblemType.PROBLEM_TYPE_PROTECTION_REMOVED;
   }
 
   private boolean hasLasted(Problem problem, Duration length) {
@@ -115,16 +120,25 @@ final class AlertPolicy {
     return Times.instant(entry.getEndedAt()).plus(REMEMBERED).isBefore(wall);
   }
 
-  /// A problem that the channel knows is news again only if it has become a failure, or if it is
-  /// another event.
+  /// A problem that the channel knows is news again only if it has become a failure, if it is
+  /// another event, or if a reminder is due.
   private static boolean isNews(
-      Problem problem, Map<String, ToldProblem> told, Set<String> failing) {
+      Problem problem, Map<String, ToldProblem> told, Set<String> failing, Instant wall) {
     var entry = told.get(problem.getId());
     return entry == null
         || entry.hasEndedAt()
+        || (!isEvent(problem) && isReminderDue(entry.getProblem(), wall))
         || (isEvent(problem) && !problem.getCause().equals(entry.getProblem().getCause()))
         || (failing.contains(problem.getId())
             && entry.getProblem().getCondition() != Condition.CONDITION_FAILING);
+  }
+
+  /// An entry's `muted_until` is the time of its next reminder. An earlier release has left it
+  /// unset.
+  private static boolean isReminderDue(Problem told, Instant wall) {
+    return told.hasMutedUntil()
+        ? !wall.isBefore(Times.instant(told.getMutedUntil()))
+        : told.hasSince() && !wall.isBefore(Times.instant(told.getSince()).plus(REMINDER));
   }
 
   private boolean hasEnded(ToldProblem entry) {
@@ -149,16 +163,20 @@ final class AlertPolicy {
             .build());
     var gone = sightings.goneFor(id);
     var until = gone == null ? wall : wall.minus(gone);
-    return entry.getProblem().toBuilder().setUntil(Times.timestamp(until)).build();
+    return entry.getProblem().toBuilder()
+        .clearMutedUntil()
+        .setUntil(Times.timestamp(until))
+        .build();
   }
 
   /// Records the problems as told, and returns those that had room. The others wait for room.
   private static List<Problem> remember(
-      List<Problem> problems, Map<String, ToldProblem> told, Set<String> failing) {
+      List<Problem> problems, Map<String, ToldProblem> told, Set<String> failing, Instant wall) {
     var bytes = told.values().stream().mapToInt(ToldProblem::getSerializedSize).sum();
     var remembered = new ArrayList<Problem>();
     for (var problem : problems) {
-      var brief = problem.toBuilder().clearText().clearRepair().clearMutedUntil();
+      var brief = problem.toBuilder().clearText().clearRepair();
+      brief.setMutedUntil(Times.timestamp(wall.plus(REMINDER)));
       if (told.size() >= CAUSES_MAX && !isEvent(problem)) {
         brief.clearCause();
       }

@@ -1,6 +1,7 @@
 package dev.skein.manager.alert.notify;
 
 import dev.skein.manager.problem.ProblemTracker;
+import dev.skein.manager.review.LossNotices;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.AlertChannelStatus;
@@ -11,6 +12,7 @@ import dev.skein.state.Kinds;
 import io.grpc.StatusException;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The leader's list of problems, with the channels' statuses in the replicated state.
@@ -24,7 +26,11 @@ public record LeaderAlerts(ClusterStore store, ProblemTracker tracker, InstantSo
 
   @Override
   public @Nullable List<Problem> problems() {
-    return tracker.isSettled() ? tracker.current() : null;
+    if (!tracker.isSettled()) {
+      return null;
+    }
+    var notices = LossNotices.due(store.state(), clock.instant());
+    return Stream.concat(tracker.current().stream(), notices.stream()).toList();
   }
 
   @Override

@@ -62,8 +62,12 @@ public final class RouteRules {
       if (RedirectLoops.loops(route, (host, path) -> addresses.get(host + path))) {
         throw invalid(
             "route %s redirects in a circle: lead it to another host, or move it to the service"
-                + " that has a route for %s",
-            Routes.address(route), route.getRedirect().getTo());
+                + " that has a route for %s%s",
+            Routes.address(route),
+            route.getRedirect().getTo(),
+            route.getRedirect().getTo().equals(route.getPath() + "/")
+                ? "; for a final slash, give the route a port and the option add-slash"
+                : "");
       }
     }
     SpecLimits.checkCount(
@@ -154,6 +158,26 @@ public final class RouteRules {
         .orElse(spec.getRoutesCount() > 0 ? spec.getName() : null);
   }
 
+  private static List<String> ofOlderNodes(ClusterState state, ServiceSpec spec) {
+    var ports = spec.getEndpointSpec().getPortsList();
+    if (ports.stream().allMatch(port -> port.getOptions().getAllowCount() == 0)
+        && spec.getRoutesList().stream().allMatch(route -> route.getUserHeader().isEmpty())) {
+      return List.of();
+    }
+    var old =
+        state.nodes().values().stream()
+            .filter(node -> node.getDescription().hasPlatform())
+            .filter(node -> FeatureLevels.level(node) < Feature.FEATURE_MEANINGS_VALUE)
+            .map(NodeNames::of)
+            .toList();
+    return old.isEmpty()
+        ? List.of()
+        : List.of(
+            "some nodes are too old for a port's allow and a route's user-header, and refuse all"
+                + " clients there: update skein on "
+                + UserText.some(old, NODES_SHOWN));
+  }
+
   public static List<String> warnings(
       ClusterState state, ServiceSpec spec, boolean isOnHostNetwork) {
     var warnings = new ArrayList<String>();
@@ -170,6 +194,14 @@ public final class RouteRules {
       warnings.add(
           "a container's label makes no route: give skein.route to the service, with --label or"
               + " under deploy.labels");
+    }
+    warnings.addAll(ofOlderNodes(state, spec));
+    if (isOnHostNetwork
+        && spec.getEndpointSpec().getPortsList().stream()
+            .anyMatch(port -> port.getOptions().getAllowCount() > 0)) {
+      warnings.add(
+          "tasks on the network host can be reached past a port's allow: use another --network, or"
+              + " close their own ports with a firewall");
     }
     if (spec.getRoutesCount() == 0) {
       return warnings;

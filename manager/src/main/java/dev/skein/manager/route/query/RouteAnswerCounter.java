@@ -2,13 +2,17 @@ package dev.skein.manager.route.query;
 
 import dev.skein.manager.leader.LeaderRoutine;
 import dev.skein.manager.route.state.RouteAnswers;
+import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
 import dev.skein.state.StateLimits;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayDeque;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 
 /// Sums the nodes' counts of answers into a window for each route. A window is the last minute, and
@@ -68,6 +72,15 @@ public final class RouteAnswerCounter implements LeaderRoutine {
         own.getFirst().errors += (double) route.getErrors();
       }
     }
+  }
+
+  /// Forgets the errors of the routes that don't answer at all. That problem explains them, and
+  /// after its repair they would look like a new one.
+  public synchronized void forgetOutages(List<Problem> problems) {
+    problems.stream()
+        .filter(problem -> problem.getType() == ProblemType.PROBLEM_TYPE_ROUTE_UNANSWERED)
+        .filter(problem -> problem.getCondition() == Condition.CONDITION_FAILING)
+        .forEach(problem -> steps.remove(problem.getName()));
   }
 
   /// Returns the windows, and forgets the older counts.

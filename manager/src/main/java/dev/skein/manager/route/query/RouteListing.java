@@ -9,6 +9,7 @@ import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.route.state.RouteReplicas;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.route.RouteGuards;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.ExplainServiceResponse;
 import dev.skein.proto.v1.NodeStats;
@@ -153,6 +154,7 @@ public final class RouteListing {
             .setHealthyReplicas(service.getAchievedTasks())
             .setWantedReplicas(service.getWantedTasks())
             .setTls(Routes.tls(route))
+            .addAllGuards(RouteGuards.names(route))
             .setCertificate(status.brief())
             .setOrderAwaits(CertificateStatus.orderAwaits(state, route, now))
             .setProblem(status.problem());

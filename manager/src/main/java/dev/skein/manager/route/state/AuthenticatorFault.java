@@ -7,7 +7,6 @@ import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
 import java.time.Instant;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Says why the authenticator of a route with `forward-auth` can't answer. Pure.
@@ -23,11 +22,7 @@ final class AuthenticatorFault {
     var now = guarded.now();
     var address = AuthAddress.of(route);
     var subject = "Its authenticator at " + address.host() + address.path();
-    var covering =
-        address.prefixes().stream()
-            .map(path -> ClusterRoutes.find(state, address.host(), path))
-            .filter(Objects::nonNull)
-            .toList();
+    var covering = ClusterRoutes.covering(state, address);
     var obstacle = AuthAddress.obstacle(covering.stream().map(ClusterRoutes.Entry::route).toList());
     if (obstacle != null) {
       return new RouteFault(

@@ -3,6 +3,7 @@ package dev.skein.manager.route.state;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.access.ApiToken;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.route.AuthAddress;
 import dev.skein.model.route.RouteText;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Feature;
@@ -37,6 +38,25 @@ public final class ClusterRoutes {
         .map(route -> new Entry(Objects.requireNonNull(service), route))
         .findFirst()
         .orElse(null);
+  }
+
+  /// Returns the route that answers the checks at an address, or null if none can be asked.
+  public static @Nullable Entry authenticator(ClusterState state, AuthAddress address) {
+    var covering = covering(state, address);
+    var obstacle = AuthAddress.obstacle(covering.stream().map(Entry::route).toList());
+    return obstacle == null ? covering.getFirst() : null;
+  }
+
+  static List<Entry> covering(ClusterState state, AuthAddress address) {
+    return address.prefixes().stream()
+        .map(path -> find(state, address.host(), path))
+        .filter(Objects::nonNull)
+        .toList();
+  }
+
+  /// Whether a service has a route with this route's address.
+  public static boolean isTaken(ClusterState state, Route route) {
+    return find(state, route.getHost(), route.getPath()) != null;
   }
 
   public static List<Entry> all(ClusterState state) {

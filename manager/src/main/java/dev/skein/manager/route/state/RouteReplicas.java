@@ -182,7 +182,7 @@ public record RouteReplicas(ClusterState state, Service service, List<Task> task
     if (probe.getListeningCount() != 1
         || route.getFromLabel()
         || Routes.hasNewerOptions(route)
-        || route.getPreferLocal()) {
+        || Routes.hasNewestOptions(route)) {
       return listen + ", or change the route's port." + logs;
     }
     // The command replaces the route, so it must repeat options such as a password. The newer

@@ -24,6 +24,12 @@ import java.util.stream.Stream;
 public final class TraefikHints {
   private static final int ITEMS_MAX = 32;
 
+  /// Stands for a middleware that may keep clients out. No route is valid with it.
+  private static final String UNKNOWN_GUARD = "<GUARD>";
+
+  private static final Pattern GUARD =
+      Pattern.compile("^(allow=|basic-auth=|forward-auth=|auth-header=|" + UNKNOWN_GUARD + ")");
+
   /// An image or a program, but none of Traefik's helpers, such as `traefik-forward-auth`.
   private static final Pattern TRAEFIK = Pattern.compile("(.*[/_-])?traefik([:@][^/]*)?");
 
@@ -36,9 +42,16 @@ public final class TraefikHints {
   private final Map<String, Map<String, String>> routes = new LinkedHashMap<>();
 
   private final Set<String> lacking = new LinkedHashSet<>();
+
+  /// The service's own routers, and why routes have more guards than their routers.
+  private final List<TraefikRouter> routers = new ArrayList<>();
+
+  private final Set<String> remarks = new LinkedHashSet<>();
+  private final ServiceSpec spec;
   private int addressCount;
 
   private TraefikHints(ServiceSpec spec, SortedMap<String, String> stackLabels) {
+    this.spec = spec;
     labels = labels(List.of(spec));
     this.stackLabels = stackLabels;
   }
@@ -51,10 +64,17 @@ public final class TraefikHints {
         || Stream.concat(specs.stream(), others).anyMatch(TraefikHints::runsTraefik)) {
       return List.of();
     }
-    return specs.stream()
-        .filter(spec -> spec.getRoutesCount() == 0)
-        .filter(spec -> spec.getLabelsMap().keySet().stream().noneMatch(LabelRoutes::isKey))
-        .flatMap(spec -> new TraefikHints(spec, stackLabels).warning(spec.getName()))
+    var hints =
+        specs.stream()
+            .map(spec -> new TraefikHints(spec, stackLabels))
+            .filter(TraefikHints::isEnabled)
+            .toList();
+    hints.forEach(each -> each.labels.keySet().forEach(each::read));
+    var routers = hints.stream().flatMap(each -> each.routers.stream()).toList();
+    return hints.stream()
+        .filter(each -> each.spec.getRoutesCount() == 0)
+        .filter(each -> each.spec.getLabelsMap().keySet().stream().noneMatch(LabelRoutes::isKey))
+        .map(each -> each.warning(routers))
         .toList();
   }
 
@@ -81,24 +101,63 @@ public final class TraefikHints {
     return found;
   }
 
-  private Stream<String> warning(String service) {
-    if (labels.isEmpty() || labels.getOrDefault("enable", "").equalsIgnoreCase("false")) {
-      return Stream.empty();
+  private boolean isEnabled() {
+    return !labels.isEmpty() && !labels.getOrDefault("enable", "").equalsIgnoreCase("false");
+  }
+
+  /// Gives each route the guards of all routers whose requests it would get.
+  private void guard(List<TraefikRouter> all) {
+    for (var own : routers) {
+      var address = own.address().host() + own.address().path();
+      var route = routes.get(address);
+      if (route == null || !own.isRestated()) {
+        continue;
+      }
+      for (var other : all) {
+        if (!other.guards().isEmpty()
+            && other.losesRequestsTo(own, all)
+            && addGuards(route, other)) {
+          remarks.add(
+              "%s has the guard of the router %s, because it gets some of that router's requests"
+                  .formatted(address, other.name()));
+        }
+      }
     }
-    labels.keySet().forEach(this::read);
+  }
+
+  /// Two address lists or two logins can't be joined, so the user must choose.
+  private static boolean addGuards(Map<String, String> route, TraefikRouter router) {
+    var before = Map.copyOf(route);
+    for (var guard : router.guards()) {
+      var kind = guard.replaceFirst("=.*", "=");
+      var differs =
+          before.keySet().stream()
+              .anyMatch(
+                  key ->
+                      key.startsWith(kind)
+                          && router.guards().stream().noneMatch(key::equalsIgnoreCase));
+      var option = differs && !kind.startsWith("auth-header") ? UNKNOWN_GUARD : guard;
+      route.putIfAbsent(LetterCase.lower(option), CommaFields.quoted(option));
+    }
+    return route.size() > before.size();
+  }
+
+  private String warning(List<TraefikRouter> all) {
+    guard(all);
     var lines =
         routes.entrySet().stream()
             .map(route -> route.getKey() + ":" + String.join(",", route.getValue().values()))
             .map(route -> "'" + route.replace("'", "''").replace("$", "$$") + "'")
             .collect(joining(", "));
     var lacks = lacking.stream().limit(ITEMS_MAX).collect(joining(", "));
-    return Stream.of(
-        "service %s: its traefik.* labels make no route, because no service runs Traefik. "
-                .formatted(service)
-            + (lacks.isEmpty() ? "" : "Find options yourself for: " + lacks + ". ")
-            + "Give the service this line"
-            + (lines.isEmpty() || lines.contains("<") ? ", and fill in each <NAME>" : "")
-            + ": x-skein: {routes: [%s]}".formatted(lines.isEmpty() ? "'<HOST>:<PORT>'" : lines));
+    var why = remarks.stream().limit(ITEMS_MAX).collect(joining("; "));
+    return ("service %s: its traefik.* labels make no route, because no service runs Traefik. "
+            .formatted(spec.getName())
+        + (why.isEmpty() ? "" : "Routes match whole segments of a path: " + why + ". ")
+        + (lacks.isEmpty() ? "" : "Find options yourself for: " + lacks + ". ")
+        + "Give the service this line"
+        + (lines.isEmpty() || lines.contains("<") ? ", and fill in each <NAME>" : "")
+        + ": x-skein: {routes: [%s]}".formatted(lines.isEmpty() ? "'<HOST>:<PORT>'" : lines));
   }
 
   private void read(String key) {
@@ -108,6 +167,9 @@ public final class TraefikHints {
       addressCount += addresses.size();
       if (addresses.isEmpty() || addressCount > ITEMS_MAX) {
         lacking.add("traefik." + key);
+        var router = key.substring(0, key.length() - "rule".length());
+        (addresses.isEmpty() ? TraefikRule.hostsOf(labels.getOrDefault(key, "")) : addresses)
+            .forEach(address -> routers.add(router(router, address, false)));
       } else {
         addresses.forEach(
             address -> add(key.substring(0, key.length() - "rule".length()), address));
@@ -135,9 +197,8 @@ public final class TraefikHints {
             default -> {}
           }
         });
-    TraefikMiddleware.each("", labels.getOrDefault(router + "middlewares", "")).stream()
-        .distinct()
-        .forEach(name -> options.addAll(middleware(name, address.path())));
+    options.addAll(middlewares(router, address));
+    routers.add(router(router, address, true));
     var route = routes.computeIfAbsent(address.host() + address.path(), _ -> new LinkedHashMap<>());
     route.putIfAbsent("", options.removeFirst());
     for (var option : options) {
@@ -147,17 +208,46 @@ public final class TraefikHints {
     }
   }
 
+  private TraefikRouter router(String router, TraefikRule.Address address, boolean isRestated) {
+    var priority = labels.getOrDefault(router + "priority", "").strip();
+    return new TraefikRouter(
+        router.replaceFirst("(?i)^http\\.routers\\.", "").replaceFirst("\\.$", ""),
+        address,
+        priority.matches("-?[1-9][0-9]{0,17}")
+            ? Long.parseLong(priority)
+            : labels.getOrDefault(router + "rule", "").length(),
+        middlewares(router, address).stream().filter(GUARD.asPredicate()).toList(),
+        isRestated);
+  }
+
+  private List<String> middlewares(String router, TraefikRule.Address address) {
+    var options = new ArrayList<String>();
+    TraefikMiddleware.each("", labels.getOrDefault(router + "middlewares", "")).stream()
+        .distinct()
+        .forEach(name -> options.addAll(middleware(name, address.path())));
+    // Traefik 1 has no middlewares.
+    if (below(labels, router).keySet().stream()
+        .anyMatch(key -> key.matches("(?i)(auth|whitelist).*"))) {
+      options.add(UNKNOWN_GUARD);
+    }
+    return options;
+  }
+
   private List<String> middleware(String reference, String path) {
     var name = reference.replaceFirst("@(docker|swarm)$", "");
     var settings = below(stackLabels, "http.middlewares." + name + ".");
+    var options = new ArrayList<String>();
     if (settings.isEmpty()) {
       lacking.add("the middleware " + name);
+      options.add(UNKNOWN_GUARD);
     }
-    var options = new ArrayList<String>();
     for (var setting : settings.keySet()) {
       var restated = TraefikMiddleware.options(setting, settings, path);
       if (restated == null) {
         lacking.add("%s of the middleware %s".formatted(setting.replaceFirst("\\..*", ""), name));
+        if (setting.matches("(?i)(chain|plugin|digestauth|ip(allow|white)list)\\..*")) {
+          options.add(UNKNOWN_GUARD);
+        }
       } else {
         options.addAll(restated);
       }

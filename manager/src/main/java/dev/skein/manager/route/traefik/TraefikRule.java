@@ -11,7 +11,24 @@ import java.util.regex.Pattern;
 /// Reads a router's rule, as far as it consists of hosts and paths. `Path` counts as a prefix.
 final class TraefikRule {
   /// Either part is empty if the rule does not name it.
-  record Address(String host, String path) {}
+  record Address(String host, String path, Match match) {
+    /// Whether the rule matches a path and all below it.
+    boolean covers(String other) {
+      return switch (match) {
+        case EXACT -> other.equals(path);
+        case SEGMENTS -> other.equals(path) || other.startsWith(path + "/");
+        case PREFIX -> other.startsWith(path);
+      };
+    }
+  }
+
+  /// Which paths a rule matches. A route always matches whole segments.
+  enum Match {
+    EXACT,
+    SEGMENTS,
+    /// All that begin with these characters.
+    PREFIX
+  }
 
   private static final int LENGTH_MAX = 1024;
   private static final int ADDRESSES_MAX = 32;
@@ -67,7 +84,10 @@ final class TraefikRule {
   private static Address both(Address one, Address two) {
     require(one.host.isEmpty() || two.host.isEmpty());
     require(one.path.isEmpty() || two.path.isEmpty());
-    return new Address(one.host + two.host, one.path + two.path);
+    return new Address(
+        one.host + two.host,
+        one.path + two.path,
+        one.match == Match.SEGMENTS ? two.match : one.match);
   }
 
   private List<Address> condition() {
@@ -85,10 +105,25 @@ final class TraefikRule {
       var value = quoted.substring(1, quoted.length() - 1).strip();
       found.add(
           matcher.equals("host")
-              ? new Address(value, "")
-              : new Address("", value.replaceFirst("/$", "")));
+              ? new Address(value, "", Match.SEGMENTS)
+              : new Address("", value.replaceFirst("/$", ""), match(matcher, value)));
     } while (!take(")"));
     return found;
+  }
+
+  private static Match match(String matcher, String path) {
+    if (matcher.equals("path")) {
+      return Match.EXACT;
+    }
+    return path.endsWith("/") ? Match.SEGMENTS : Match.PREFIX;
+  }
+
+  /// Returns the hosts to which a rule is confined that routes can't state, or one empty host if it
+  /// may match any.
+  static List<Address> hostsOf(String rule) {
+    var conjunction = Pattern.compile("(?i)\\s*Host\\(`([^`]+)`\\)\\s*&&[^|]*").matcher(rule);
+    return List.of(
+        new Address(conjunction.matches() ? conjunction.group(1) : "", "", Match.SEGMENTS));
   }
 
   private String next() {

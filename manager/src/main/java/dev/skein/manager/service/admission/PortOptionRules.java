@@ -2,12 +2,15 @@ package dev.skein.manager.service.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.common.net.Cidr;
 import dev.skein.common.net.NumericAddress;
 import dev.skein.manager.floating.state.ClusterFloating;
+import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.network.Ports;
+import dev.skein.model.route.RouteCheck;
 import dev.skein.proto.v1.AppProtocol;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;
@@ -55,6 +58,12 @@ final class PortOptionRules {
         && (options.getMaxRate() != 0 || options.getMaxConnections() != 0)) {
       throw invalid("port %s can't have max-rate or max-connections: they need tcp or udp", name);
     }
+    if (port.getProtocol() == Protocol.PROTOCOL_SCTP && options.getAllowCount() > 0) {
+      throw invalid("port %s can't have allow: it needs tcp or udp", name);
+    }
+    SpecLimits.checkCount(options.getAllowCount(), "values of allow", RouteCheck.SUBNETS_MAX);
+    Rejection.validate(
+        "port " + name, () -> options.getAllowList().forEach(Cidr::parseAddressOrRange));
     if (!port.getHostAddr().isEmpty()) {
       checkAddress(port, name);
     }
@@ -67,7 +76,7 @@ final class PortOptionRules {
     var before = service.getSpec().getEndpointSpec().getPortsList();
     var isAdded =
         given.getEndpointSpec().getPortsList().stream()
-            .filter(port -> Ports.address(port).map(InetAddress::isAnyLocalAddress).orElse(true))
+            .filter(port -> ServicePorts.isOnAllAddresses(port))
             .anyMatch(port -> !before.contains(port));
     return isAdded && KeptDefaults.hasFirst(state.cluster(), service)
         ? List.of(

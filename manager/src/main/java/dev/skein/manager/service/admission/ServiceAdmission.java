@@ -349,6 +349,11 @@ public final class ServiceAdmission {
   private static Service updated(
       ClusterState state, Service service, ServiceSpec spec, Instant now) {
     var updated = replaced(service, spec, now);
+    if (!spec.equals(service.getSpec())
+        && UpdateStates.withMaintenanceOf(spec, service.getSpec()).equals(spec)) {
+      // Only maintenance begins or ends, which leaves the update and its rollback as they are.
+      return updated.build();
+    }
     var sameRevision = updated.getSpecVersion() == service.getSpecVersion();
     var present = service.getSpec().getTaskTemplate();
     var belongs =

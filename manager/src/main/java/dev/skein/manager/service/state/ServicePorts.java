@@ -6,6 +6,7 @@ import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.SpecRevisions;
+import java.net.InetAddress;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -43,5 +44,22 @@ public final class ServicePorts {
   /// Whether the port is published on the task's own node only.
   public static boolean isHostMode(PortConfig port) {
     return port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST;
+  }
+
+  /// Returns the port as a task gets it. A node closes the task's own port to all but the members
+  /// if it has an address, so that no client gets past an address list.
+  public static PortConfig forTask(PortConfig port) {
+    return port.getOptions().getAllowCount() > 0 && port.getHostAddr().isEmpty()
+        ? port.toBuilder().setHostAddr("127.0.0.1").build()
+        : port;
+  }
+
+  /// Whether other machines reach the port.
+  public static boolean isRemote(PortConfig port) {
+    return Ports.address(port).filter(InetAddress::isLoopbackAddress).isEmpty();
+  }
+
+  public static boolean isOnAllAddresses(PortConfig port) {
+    return Ports.address(port).map(InetAddress::isAnyLocalAddress).orElse(true);
   }
 }

@@ -223,6 +223,6 @@ public final class TaskChangeRules {
 
   private static PortConfig content(PortConfig port) {
     // Options concern only the mesh, so changing them replaces no task.
-    return ServicePorts.explicit(port).clearOptions().build();
+    return ServicePorts.explicit(ServicePorts.forTask(port)).clearOptions().build();
   }
 }

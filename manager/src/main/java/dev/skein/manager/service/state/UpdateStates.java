@@ -1,7 +1,9 @@
 package dev.skein.manager.service.state;
 
 import dev.skein.model.code.MessageCodes;
+import dev.skein.model.route.Routes;
 import dev.skein.model.service.Defaults;
+import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpdateCode;
@@ -33,13 +35,32 @@ public final class UpdateStates {
   /// Returns the spec that a rollback restores, whether a user or a failure asks for it. If that
   /// spec and the current spec are autoscaled, it gets the current number of replicas.
   public static ServiceSpec previousSpec(Service service) {
-    var previous = service.getPreviousSpec();
+    var previous = withMaintenanceOf(service.getSpec(), service.getPreviousSpec());
     if (!previous.hasAutoscale() || !service.getSpec().hasAutoscale()) {
       return previous;
     }
     var spec = previous.toBuilder();
     spec.getModeBuilder().getReplicatedBuilder().setReplicas(Defaults.replicas(service.getSpec()));
     return spec.build();
+  }
+
+  /// Returns a spec whose routes are in maintenance exactly if those of another spec are.
+  /// Maintenance is no version of a service. A route from a label stays as its label says.
+  public static ServiceSpec withMaintenanceOf(ServiceSpec model, ServiceSpec spec) {
+    var changed = spec.toBuilder();
+    for (var route : changed.getRoutesBuilderList()) {
+      if (route.getFromLabel()
+          || route.hasRedirect()
+          || route.getTls() == RouteTls.ROUTE_TLS_PASSTHROUGH) {
+        continue;
+      }
+      var address = Routes.address(route.build());
+      route.clearMaintenance();
+      model.getRoutesList().stream()
+          .filter(other -> other.hasMaintenance() && Routes.address(other).equals(address))
+          .forEach(other -> route.setMaintenance(other.getMaintenance()));
+    }
+    return changed.build();
   }
 
   /// Whether an update or a rollback is paused.

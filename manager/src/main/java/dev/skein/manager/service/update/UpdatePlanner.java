@@ -9,6 +9,8 @@ import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.review.ChangeReview;
+import dev.skein.manager.review.LossNotices;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.JobRuns;
@@ -29,6 +31,7 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateCode;
 import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.UpdateStatus;
+import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.SpecRevisions;
 import java.time.Instant;
@@ -256,15 +259,21 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
       if (MessageCodes.areStored(state.cluster())) {
         status.setMessageCode(UpdateCode.UPDATE_CODE_AUTOMATIC_ROLLBACK);
       }
-      plan.update(
+      var restored =
           service.toBuilder()
               .addRevisions(SpecRevisions.retired(service))
               .setSpec(LabelRoutes.without(previous, taken))
               .clearPreviousSpec()
               .clearPreviousSpecVersion()
-              .setSpecVersion(service.getSpecVersion() + 1)
-              .setUpdateStatus(status)
-              .build());
+              .setSpecVersion(service.getSpecVersion() + 1);
+      // Nobody can be asked, so the message and the channels tell what the rollback takes away.
+      var trial = ChangeSets.of(now, ChangeSets.update(restored.build()));
+      var after = state.apply(state.index() + 1, List.of(trial)).state();
+      var losses = LossNotices.told(ChangeReview.of(state, after));
+      losses.forEach(loss -> status.setMessage(status.getMessage() + "; " + loss.getText()));
+      plan.update(restored.setUpdateStatus(status).build());
+      LossNotices.recording(state, losses, LossNotices.AUTOMATIC, now)
+          .forEach(change -> plan.update(change.getUpdate().getCluster()));
     }
 
     private String cause(Task failed) {

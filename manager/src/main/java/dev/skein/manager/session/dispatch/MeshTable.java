@@ -1,6 +1,7 @@
 package dev.skein.manager.session.dispatch;
 
 import dev.skein.common.time.Times;
+import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.rpc.ManagerChannels;
@@ -63,6 +64,9 @@ final class MeshTable {
   /// Serialized bytes after which endpoints go into the next message: half a node's message limit.
   static final int PART_BYTES_MAX = ManagerChannels.MESSAGE_BYTES_MAX / 2;
 
+  /// Stands for the service of the routes that deployments hold. No service can have this id.
+  private static final String HELD = "(deployment)";
+
   private final TreeMap<String, MeshService> services = new TreeMap<>();
   private final Set<String> dirty = new TreeSet<>();
   // The services that have changed since the last broadcast, with the tasks whose endpoints have.
@@ -90,6 +94,7 @@ final class MeshTable {
     dirty.addAll(services.keySet());
     state.services().keys().forEach(dirty::add);
     dirty.add(Routes.API_SERVICE);
+    dirty.add(HELD);
     refresh(state);
   }
 
@@ -102,6 +107,9 @@ final class MeshTable {
       if (change.of(Kinds.CLUSTER) instanceof ObjectChange<Cluster>(_, var before, var after)
           && FeatureLevels.level(before) != FeatureLevels.level(after)) {
         dirty.addAll(services.keySet());
+      }
+      if (change.is(Kinds.STACK) || (change.is(Kinds.SERVICE) && services.containsKey(HELD))) {
+        dirty.add(HELD);
       }
       var task = change.of(Kinds.TASK);
       if (task != null) {
@@ -155,6 +163,8 @@ final class MeshTable {
       var next = service == null ? null : service(state, service);
       if (id.equals(Routes.API_SERVICE)) {
         next = managers(state);
+      } else if (id.equals(HELD)) {
+        next = held(state);
       }
       var before = next == null ? services.remove(id) : services.put(id, next);
       if (next == null ? before != null : !next.equals(before)) {
@@ -180,6 +190,16 @@ final class MeshTable {
       service.getEndpointsList().forEach(each -> byTask.put(each.getTaskId(), each));
     }
     return byTask;
+  }
+
+  /// The routes that deployments hold closed, unless a service has taken their addresses.
+  private static @Nullable MeshService held(ClusterState state) {
+    var mesh = MeshService.newBuilder().setServiceId(HELD).setServiceName(HELD);
+    state.objects(Kinds.STACK).values().stream()
+        .flatMap(stack -> stack.getHeldRoutesList().stream())
+        .filter(route -> !ClusterRoutes.isTaken(state, route))
+        .forEach(route -> mesh.addRoutes(Routes.closed(route)));
+    return mesh.getRoutesCount() == 0 ? null : mesh.build();
   }
 
   /// The API's route, whose endpoints are the managers. Tokens pass the nodes only inside TLS.
@@ -308,7 +328,7 @@ final class MeshTable {
     if (level >= Feature.FEATURE_MACHINES_VALUE) {
       return OlderProxies.table(level, update);
     }
-    var older = update.toBuilder();
+    var older = OlderProxies.withoutLimitedPorts(update).toBuilder();
     for (var service : older.getServicesBuilderList()) {
       var open =
           service.getPortsList().stream().filter(port -> port.getHostAddr().isEmpty()).toList();

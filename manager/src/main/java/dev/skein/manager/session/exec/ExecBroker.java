@@ -153,6 +153,13 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
       throw Rejection.exhausted(
           "the task's node runs %s commands already, its limit", NODE_RUNS_MAX);
     }
+    var node = state.get().node(task.getNodeId());
+    if (request.getConfig().getPort() != 0
+        && node != null
+        && FeatureLevels.level(node) < Feature.FEATURE_MEANINGS_VALUE) {
+      throw Rejection.precondition(
+          "node %s is too old to forward a port: update skein on it", NodeNames.of(node));
+    }
     // Without the command, which may hold a password.
     var user = UserText.oneLine(Principals.CURRENT.get().getUser());
     LOG.info(

@@ -1,6 +1,7 @@
 package dev.skein.manager.session.feed;
 
 import dev.skein.manager.route.state.RoutePorts;
+import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.KeptDisks;
@@ -133,6 +134,7 @@ public final class AssignmentBuilder {
             SpecRevisions.isCurrent(service, task) && !allocated.isEmpty()
                 ? allocated
                 : revision.getEndpoint().getPortsList());
+    ports.replaceAll(ServicePorts::forTask);
     revision.getEndpoint().getRoutePortsList().forEach(target -> ports.add(RoutePorts.of(target)));
     return ports;
   }

@@ -98,6 +98,18 @@ public final class Stacks {
     return latest(stack).getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYING;
   }
 
+  /// Whether a deployment of a file or a rollback runs, and may still change or remove a service.
+  public static boolean hasStepsLeft(ClusterState state, Stack stack) {
+    var revision = latest(stack);
+    if (!isDeploying(stack) || (revision.getEdited() && revision.getRestores() == 0)) {
+      return false;
+    }
+    return revision.getRemovalsCount() > 0
+        || deployed(definition(state, revision), revision).stream()
+            .map(wanted -> state.serviceByName(wanted.getSpec().getName()))
+            .anyMatch(it -> it == null || it.getDeployment().getRevision() != revision.getNumber());
+  }
+
   /// The revision's definition; an empty one if it is gone.
   public static StackDefinition definition(ClusterState state, StackRevisionOrBuilder revision) {
     return Objects.requireNonNullElse(

@@ -12,8 +12,6 @@ import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.vm.Vms;
-import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Service;
@@ -31,17 +29,11 @@ import java.util.stream.Stream;
 public final class DiskWarnings {
   private DiskWarnings() {}
 
-  public static List<String> of(ClusterState before, List<Change> changes) {
-    if (unkept(before).findAny().isEmpty()) {
-      return List.of();
-    }
-    var set = ChangeSet.newBuilder().addAllChanges(changes).build();
-    return between(before, before.apply(before.index() + 1, List.of(set)).state());
-  }
-
   /// Returns warnings for the tasks that continue in one state, and have to end in a later state.
   public static List<String> between(ClusterState before, ClusterState after) {
-    return about(before, unkept(before).filter(ending(after).and(ending(before).negate())));
+    return unkept(before).findAny().isEmpty()
+        ? List.of()
+        : about(before, unkept(before).filter(ending(after).and(ending(before).negate())));
   }
 
   /// Returns warnings for the tasks that these moves restart.

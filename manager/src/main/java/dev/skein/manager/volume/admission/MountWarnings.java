@@ -4,7 +4,6 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
@@ -14,7 +13,6 @@ import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.List;
@@ -114,7 +112,6 @@ public final class MountWarnings {
   }
 
   private static List<String> anonymous(ClusterState state, Service service) {
-    var spec = service.getSpec();
     var asked = NodeRequirements.of(service);
     var warnings = new ArrayList<String>();
     if (!VolumeLocator.handsOn(state, service)) {
@@ -131,14 +128,15 @@ public final class MountWarnings {
           "on node %s its anonymous volumes end with each task: update skein there, or give the volumes names"
               .formatted(names(outdated.stream())));
     }
-    if (Defaults.updateOrder(spec.getUpdateConfig()) == UpdateOrder.UPDATE_ORDER_START_FIRST
-        && VolumeLocator.of(state, service, asked.task(), asked::constraintsHold).values().stream()
-            .anyMatch(home -> AnonymousVolumes.isName(home.claim().getVolume()))) {
-      warnings.add(
-          "its start-first update runs two tasks at once on an anonymous volume with data: use"
-              + " stop-first for a database");
-    }
     return warnings;
+  }
+
+  /// Whether each task of the service gets an anonymous volume with data from its predecessor.
+  public static boolean handsOnAnonymousData(ClusterState state, Service service) {
+    var asked = NodeRequirements.of(service);
+    return VolumeLocator.handsOn(state, service)
+        && VolumeLocator.of(state, service, asked.task(), asked::constraintsHold).values().stream()
+            .anyMatch(home -> AnonymousVolumes.isName(home.claim().getVolume()));
   }
 
   private static String names(Stream<Node> nodes) {

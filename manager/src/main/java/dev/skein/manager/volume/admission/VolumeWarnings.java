@@ -8,7 +8,6 @@ import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
@@ -26,8 +25,8 @@ public final class VolumeWarnings {
 
   private VolumeWarnings() {}
 
+  /// Warns of the mounts that a change gives a service, and of the standbys on a removed node.
   public static List<String> of(ClusterState before, AdmissionResult admitted) {
-    var names = affected(before, admitted);
     var warnings = new ArrayList<String>();
     for (var change : admitted.changes()) {
       var object = change.hasCreate() ? change.getCreate() : change.getUpdate();
@@ -38,12 +37,16 @@ public final class VolumeWarnings {
     if (admitted.changes().stream().anyMatch(Change::hasRemove)) {
       warnings.addAll(StandbyRules.ofRemoval(before, admitted.id()));
     }
-    if (names.isEmpty()) {
-      return warnings;
-    }
-    var changes = ChangeSet.newBuilder().addAllChanges(admitted.changes()).build();
-    var after = before.apply(before.index() + 1, List.of(changes)).state();
-    for (var name : names) {
+    return limited(warnings, "there are %d more such warnings");
+  }
+
+  /// Names the replicas that are parted from their data between two states.
+  ///
+  /// @param changed the services that differ, as the later state has them
+  public static List<String> parted(
+      ClusterState before, ClusterState after, List<Service> changed) {
+    var warnings = new ArrayList<String>();
+    for (var name : affected(before, after, changed)) {
       var service = after.serviceByName(name);
       if (service == null) {
         continue;
@@ -129,24 +132,23 @@ public final class VolumeWarnings {
   }
 
   /// The names of the services that the change concerns, and that have claims.
-  private static Set<String> affected(ClusterState state, AdmissionResult admitted) {
+  private static Set<String> affected(
+      ClusterState state, ClusterState after, List<Service> changed) {
     var names = new TreeSet<String>();
-    var node = state.node(admitted.id());
-    if (node != null) {
-      node.getVolumeClaimsList().stream().map(VolumeClaim::getService).forEach(names::add);
+    for (var node : state.nodes().values()) {
+      if (!node.equals(after.node(node.getId()))) {
+        node.getVolumeClaimsList().stream().map(VolumeClaim::getService).forEach(names::add);
+      }
     }
-    for (var change : admitted.changes()) {
-      var object = change.hasCreate() ? change.getCreate() : change.getUpdate();
-      if (object.hasService()) {
-        var name = object.getService().getSpec().getName();
-        if ((hasVolumes(object.getService())
-                || hasVolumes(state.serviceByName(name))
-                || Stacks.isInProject(state, object.getService()))
-            && VolumeClaimHolders.of(state).stream()
-                .flatMap(holder -> holder.getVolumeClaimsList().stream())
-                .anyMatch(claim -> claim.getService().equals(name))) {
-          names.add(name);
-        }
+    for (var service : changed) {
+      var name = service.getSpec().getName();
+      if ((hasVolumes(service)
+              || hasVolumes(state.serviceByName(name))
+              || Stacks.isInProject(state, service))
+          && VolumeClaimHolders.of(state).stream()
+              .flatMap(holder -> holder.getVolumeClaimsList().stream())
+              .anyMatch(claim -> claim.getService().equals(name))) {
+        names.add(name);
       }
     }
     return names;

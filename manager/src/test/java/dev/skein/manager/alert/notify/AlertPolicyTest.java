@@ -83,6 +83,17 @@ class AlertPolicyTest {
   }
 
   @Test
+  void aProblemThatLastsIsToldAgainEachDay() {
+    pass(60, node("w1"));
+    for (var hour = 0; hour < 50; hour++) {
+      now = now.plus(Duration.ofHours(1));
+      pass(2, node("w1"));
+    }
+
+    assertThat(messages()).containsExactly("+w1", "+w1", "+w1");
+  }
+
+  @Test
   void eachFailoverIsToldAtOnceAndItsEndNever() {
     var first = Problems.degraded(PROBLEM_TYPE_FAILED_OVER, "volume", "data", "To w2.", "Rescue.");
     pass(1, node("w1"), first.build());

@@ -100,8 +100,9 @@ class DiskWarningsTest {
   void aStopNamesTheDisk() {
     var stopped =
         Objects.requireNonNull(world.state().serviceByName("erp")).toBuilder().setStopped(true);
-    assertThat(
-            DiskWarnings.of(world.state(), List.of(ChangeSets.update(stopped.build()))).toString())
+    var before = world.state();
+    world.change(ChangeSets.update(stopped.build()));
+    assertThat(DiskWarnings.between(before, world.state()).toString())
         .contains("the disk of erp.1 is discarded");
   }
 

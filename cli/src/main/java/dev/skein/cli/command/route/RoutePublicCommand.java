@@ -1,0 +1,46 @@
+package dev.skein.cli.command.route;
+
+import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.format.Listing;
+import dev.skein.cli.framework.Arguments;
+import dev.skein.cli.framework.Command.Leaf;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.ListingFlags;
+import dev.skein.proto.v1.Exposure;
+import dev.skein.proto.v1.OpenAddress;
+import java.io.IOException;
+
+/// `skein route public`
+final class RoutePublicCommand {
+  private RoutePublicCommand() {}
+
+  static Leaf leaf() {
+    return Leaf.of(
+            "[OPTIONS]",
+            "List all that strangers can reach: the routes without a password, a login or an"
+                + " address list, the published ports without an address list, and the services"
+                + " on the network host.")
+        .flags(ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only addresses"))
+        .examples("skein route public")
+        .readOnly()
+        .calls(RoutePublicCommand::list);
+  }
+
+  private static int list(CommandContext context, Arguments arguments, EngineClient client)
+      throws IOException {
+    var exposure =
+        FailureException.ifUnknownRoute(
+            "This daemon is too old for `skein route public`: upgrade the cluster.",
+            () -> client.get("/skein/v1/exposure", Exposure.getDefaultInstance()));
+    var listing =
+        new Listing<OpenAddress>("Address")
+            .column("Address", OpenAddress::getAddress)
+            .column("Kind", OpenAddress::getKind)
+            .column("Service", OpenAddress::getService)
+            .column("Remark", OpenAddress::getRemark)
+            .addAll(exposure.getAddressesList());
+    return ListingFlags.print(context, arguments, listing.sortBy("Service"));
+  }
+}

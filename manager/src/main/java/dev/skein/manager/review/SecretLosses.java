@@ -1,0 +1,58 @@
+package dev.skein.manager.review;
+
+import dev.skein.common.time.Times;
+import dev.skein.proto.v1.Loss;
+import dev.skein.proto.v1.LossType;
+import dev.skein.proto.v1.SecretReference;
+import dev.skein.proto.v1.Service;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.util.List;
+import java.util.TreeSet;
+
+/// Finds the secrets whose earlier values a change brings back, for their names or for the tasks of
+/// a service. Pure.
+final class SecretLosses {
+  private SecretLosses() {}
+
+  static List<Loss> of(ClusterState before, ClusterState after, List<ChangedService> changed) {
+    var names = new TreeSet<String>();
+    for (var secret : after.objects(Kinds.SECRET).values()) {
+      var name = Kinds.SECRET.name(secret);
+      var present = name == null ? null : before.byName(Kinds.SECRET, name);
+      if (present != null && isEarlier(before, secret.getId(), present.getId())) {
+        names.add(present.getSpec().getName());
+      }
+    }
+    for (var service : changed) {
+      var was = service.was();
+      for (var old : was == null ? List.<SecretReference>of() : secrets(was)) {
+        secrets(service.is()).stream()
+            .filter(next -> next.getSecretName().equals(old.getSecretName()))
+            .filter(next -> isEarlier(before, next.getSecretId(), old.getSecretId()))
+            .forEach(next -> names.add(next.getSecretName()));
+      }
+    }
+    return names.stream()
+        .map(
+            name ->
+                Losses.of(
+                    LossType.LOSS_TYPE_ROTATION,
+                    name,
+                    "secret %s gets back a value that was replaced",
+                    name))
+        .toList();
+  }
+
+  private static List<SecretReference> secrets(Service service) {
+    return service.getSpec().getTaskTemplate().getContainerSpec().getSecretsList();
+  }
+
+  private static boolean isEarlier(ClusterState state, String id, String otherId) {
+    var one = state.objects(Kinds.SECRET).get(id);
+    var other = state.objects(Kinds.SECRET).get(otherId);
+    return one != null
+        && other != null
+        && Times.compare(one.getCreatedAt(), other.getCreatedAt()) < 0;
+  }
+}

@@ -1,0 +1,236 @@
+package dev.skein.manager.review;
+
+import static dev.skein.proto.v1.LossType.LOSS_TYPE_BACKUP;
+import static dev.skein.proto.v1.LossType.LOSS_TYPE_EDIT;
+import static dev.skein.proto.v1.LossType.LOSS_TYPE_NO_SUCCESSOR;
+import static dev.skein.proto.v1.LossType.LOSS_TYPE_PUBLIC_PORT;
+import static dev.skein.proto.v1.LossType.LOSS_TYPE_SECOND_WRITER;
+import static dev.skein.proto.v1.LossType.LOSS_TYPE_STANDBY;
+
+import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.plan.schedule.NodeRequirements;
+import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.manager.service.state.TaskChangeRules;
+import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.admission.MountWarnings;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.network.AddressLists;
+import dev.skein.model.network.Networks;
+import dev.skein.model.network.Ports;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.Mode;
+import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.Loss;
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Finds what a service loses by an update. A new service has nothing to lose, and the removal of a
+/// service names all that ends with it. Pure.
+final class ServiceLosses {
+  private final ClusterState after;
+  private final Service service;
+  private final ServiceSpec was;
+  private final ServiceSpec is;
+  private final String name;
+  private final List<Loss> losses = new ArrayList<>();
+
+  private ServiceLosses(ClusterState after, ServiceSpec was, Service service) {
+    this.after = after;
+    this.service = service;
+    this.was = was;
+    this.is = service.getSpec();
+    this.name = is.getName();
+  }
+
+  static List<Loss> of(ClusterState after, ChangedService changed) {
+    var was = changed.was();
+    if (was == null || changed.is().getPendingDelete()) {
+      return List.of();
+    }
+    var found = new ServiceLosses(after, was.getSpec(), changed.is());
+    found.ports();
+    found.standby();
+    found.backups();
+    found.replacement();
+    if (was.getDeployment().equals(changed.is().getDeployment())) {
+      found.laterSteps();
+    }
+    return found.losses;
+  }
+
+  /// The review of a deployment has not seen what users change while it runs.
+  private void laterSteps() {
+    var stack = after.byName(Kinds.STACK, Stacks.owner(Kinds.SERVICE, service));
+    if (!was.equals(is) && stack != null && Stacks.hasStepsLeft(after, stack)) {
+      losses.add(
+          Losses.of(
+              LOSS_TYPE_EDIT,
+              name,
+              "stack %s is deploying, and its remaining steps may undo this change of service %s",
+              stack.getSpec().getName(),
+              name));
+    }
+  }
+
+  private void ports() {
+    var open =
+        was.getEndpointSpec().getPortsList().stream().filter(ServicePorts::isRemote).toList();
+    for (var port : is.getEndpointSpec().getPortsList()) {
+      var same = open.stream().filter(old -> isSameTarget(old, port)).toList();
+      var allow = port.getOptions().getAllowList();
+      if (!ServicePorts.isRemote(port)
+          || same.stream().anyMatch(old -> admitsAsMany(old, port))
+          || (same.isEmpty() && AddressLists.limits(allow))) {
+        continue;
+      }
+      losses.add(
+          Losses.of(
+              LOSS_TYPE_PUBLIC_PORT,
+              name,
+              "port %s of service %s %s",
+              (port.getPublishedPort() == 0 ? "" : port.getPublishedPort() + ":")
+                  + Ports.text(Ports.protocol(port), port.getTargetPort()),
+              name,
+              AddressLists.limits(allow)
+                  ? "admits further addresses"
+                  : "becomes public, also if a node's firewall denies it"));
+    }
+    if (!Networks.joins(was.getTaskTemplate(), Networks.HOST)
+        && Networks.joins(is.getTaskTemplate(), Networks.HOST)) {
+      losses.add(
+          Losses.of(
+              LOSS_TYPE_PUBLIC_PORT,
+              name,
+              "on the network host, every port of service %s is open on its nodes",
+              name));
+    }
+  }
+
+  private static boolean isSameTarget(PortConfig one, PortConfig other) {
+    return one.getTargetPort() == other.getTargetPort()
+        && Ports.protocol(one) == Ports.protocol(other);
+  }
+
+  private static boolean admitsAsMany(PortConfig old, PortConfig port) {
+    return (ServicePorts.isOnAllAddresses(old) || old.getHostAddr().equals(port.getHostAddr()))
+        && !AddressLists.widens(old.getOptions().getAllowList(), port.getOptions().getAllowList());
+  }
+
+  private void standby() {
+    if (was.hasStandby() && !is.hasStandby()) {
+      losses.add(Losses.of(LOSS_TYPE_STANDBY, name, "service %s loses its standby", name));
+    } else if (was.getStandby().getFailover() && !is.getStandby().getFailover()) {
+      losses.add(
+          Losses.of(LOSS_TYPE_STANDBY, name, "service %s no longer fails over by itself", name));
+    }
+  }
+
+  private void backups() {
+    var old = was.getVolumeBackup();
+    var next = is.getVolumeBackup();
+    if (old.getSchedule().isEmpty()) {
+      return;
+    } else if (next.getSchedule().isEmpty()) {
+      losses.add(Losses.of(LOSS_TYPE_BACKUP, name, "service %s loses its backup schedule", name));
+      return;
+    }
+    for (var target : old.getIncludeList()) {
+      if (!next.getIncludeList().contains(target)) {
+        losses.add(
+            Losses.of(
+                LOSS_TYPE_BACKUP,
+                name,
+                "the backups of service %s no longer include %s",
+                name,
+                target));
+      }
+    }
+  }
+
+  private void replacement() {
+    var tasks = after.tasksOfService(service.getId()).stream().filter(TaskStates::isLive).toList();
+    if (tasks.isEmpty() || Mode.of(is).isJob() || !TaskChangeRules.isNewRevision(was, is)) {
+      return;
+    }
+    var config =
+        UpdateStates.isRollingBack(service) ? is.getRollbackConfig() : is.getUpdateConfig();
+    if (Defaults.updateOrder(config) == UpdateOrder.UPDATE_ORDER_START_FIRST) {
+      secondWriters();
+    } else if (Defaults.isReplicated(is)) {
+      tasks.forEach(this::lackOfSuccessor);
+    }
+  }
+
+  /// Replicas that share a volume write to it at the same time anyway.
+  private void secondWriters() {
+    var isShared = Defaults.isReplicated(is) && Defaults.replicas(is) > 1;
+    var volumes = new ArrayList<String>();
+    written(is).stream()
+        .filter(written(was)::contains)
+        .filter(volume -> !isShared || volume.contains(".Task.Slot"))
+        .forEach(volume -> volumes.add("the volume " + volume));
+    if (MountWarnings.handsOnAnonymousData(after, service)) {
+      volumes.add("an anonymous volume with data");
+    }
+    for (var volume : volumes) {
+      losses.add(
+          Losses.of(
+              LOSS_TYPE_SECOND_WRITER,
+              name,
+              "service %s: its start-first update runs two tasks at once on %s: use stop-first for"
+                  + " a database",
+              name,
+              volume));
+    }
+  }
+
+  private static List<String> written(ServiceSpec spec) {
+    return spec.getTaskTemplate().getContainerSpec().getMountsList().stream()
+        .filter(mount -> mount.getType() == MountType.MOUNT_TYPE_VOLUME && !mount.getReadOnly())
+        .map(MountSpec::getSource)
+        .filter(source -> !source.isEmpty() && !source.matches(".*\\.Task\\.(ID|Name).*"))
+        .toList();
+  }
+
+  private void lackOfSuccessor(Task task) {
+    var node = after.node(task.getNodeId());
+    if (node == null
+        || node.getSpec().getAvailability() != NodeAvailability.NODE_AVAILABILITY_PAUSE) {
+      return;
+    }
+    var asked = NodeRequirements.of(service);
+    var homes = VolumeLocator.of(after, service, asked.task(), asked::constraintsHold);
+    if (homes.containsKey(task.getSlot())
+        || after.nodes().values().stream()
+            .filter(asked::constraintsHold)
+            .noneMatch(this::isActive)) {
+      losses.add(
+          Losses.of(
+              LOSS_TYPE_NO_SUCCESSOR,
+              name,
+              "the update stops %1$s.%2$d, whose successor can't start while node %3$s is paused:"
+                  + " first run \"skein node update --availability active %3$s\"",
+              name,
+              task.getSlot(),
+              NodeNames.of(node)));
+    }
+  }
+
+  private boolean isActive(Node node) {
+    var availability = node.getSpec().getAvailability();
+    return availability != NodeAvailability.NODE_AVAILABILITY_PAUSE
+        && availability != NodeAvailability.NODE_AVAILABILITY_DRAIN;
+  }
+}

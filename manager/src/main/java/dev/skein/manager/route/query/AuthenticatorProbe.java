@@ -1,0 +1,145 @@
+package dev.skein.manager.route.query;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
+import dev.skein.manager.leader.LeaderThread;
+import dev.skein.manager.route.state.ClusterRoutes;
+import dev.skein.manager.route.state.RouteReplicas;
+import dev.skein.model.route.AuthAddress;
+import dev.skein.model.route.Routes;
+import dev.skein.proto.v1.Route;
+import dev.skein.state.ClusterState;
+import dev.skein.state.ClusterStore;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/// Asks the authenticator of each route with `forward-auth` about a stranger, as a proxy would. A
+/// wrong address often leads to a page that answers every request with the status 200. Runs on the
+/// leader.
+public final class AuthenticatorProbe extends LeaderThread {
+  private static final Duration PERIOD = Duration.ofMinutes(10);
+  private static final Duration LOOK = Duration.ofSeconds(2);
+  private static final int TIMEOUT_MILLIS = 3_000;
+
+  /// An address for documentation (RFC 5737), which no rule should trust.
+  private static final String STRANGER = "192.0.2.1";
+
+  private final ClusterStore store;
+  private final InstantSource clock;
+  private final Set<String> open = ConcurrentHashMap.newKeySet();
+
+  /// One question to one replica. Another replica or another route makes another question.
+  private record Question(String address, String taskId, InetSocketAddress replica, String text) {}
+
+  /// @param clock never jumps
+  public AuthenticatorProbe(ClusterStore store, InstantSource clock) {
+    super("authenticator-probe");
+    this.store = store;
+    this.clock = clock;
+  }
+
+  /// Returns the addresses of the routes whose authenticators have let the stranger in.
+  public Set<String> open() {
+    return Set.copyOf(open);
+  }
+
+  @Override
+  protected void run() throws InterruptedException {
+    var dueAt = new HashMap<Question, Instant>();
+    try {
+      ClusterState seen;
+      do {
+        seen = store.state();
+        round(seen, dueAt);
+      } while (pause(LOOK) && (!dueAt.isEmpty() || awaitChange(store, seen)));
+    } finally {
+      open.clear();
+    }
+  }
+
+  private void round(ClusterState state, Map<Question, Instant> dueAt) {
+    var questions = new HashMap<String, Question>();
+    for (var entry : ClusterRoutes.all(state)) {
+      var question = entry.route().hasForwardAuth() ? question(state, entry.route()) : null;
+      if (question != null) {
+        questions.put(question.address, question);
+      }
+    }
+    open.retainAll(questions.keySet());
+    dueAt.keySet().removeIf(question -> !question.equals(questions.get(question.address)));
+    for (var question : questions.values()) {
+      if (Thread.currentThread().isInterrupted()
+          || clock.instant().isBefore(dueAt.getOrDefault(question, Instant.MIN))) {
+        continue;
+      }
+      var status = status(question);
+      var _ = status / 100 == 2 ? open.add(question.address) : open.remove(question.address);
+      // A replica that has not answered may be starting, and an open one may be mended soon.
+      var isRefused = status / 100 == 3 || status / 100 == 4;
+      dueAt.put(question, clock.instant().plus(isRefused ? PERIOD : LOOK.multipliedBy(5)));
+    }
+  }
+
+  /// Returns null unless the authenticator has a running replica that speaks plain HTTP/1.
+  private @Nullable Question question(ClusterState state, Route guarded) {
+    var address = AuthAddress.of(guarded);
+    var asked = ClusterRoutes.authenticator(state, address);
+    if (asked == null || asked.route().getHttps() || asked.route().getH2C()) {
+      return null;
+    }
+    var route = asked.route();
+    var target = address.target().substring(route.getStripPrefix() ? route.getPath().length() : 0);
+    var text =
+        """
+        GET %s HTTP/1.1
+        Host: %s
+        User-Agent: skein-probe
+        X-Forwarded-Method: GET
+        X-Forwarded-Proto: https
+        X-Forwarded-Host: %s
+        X-Forwarded-Uri: %s/skein-probe
+        X-Forwarded-For: %s
+        Connection: close
+
+        """
+            .formatted(
+                target.startsWith("/") ? target : "/" + target,
+                address.host(),
+                guarded.getHost().replace("*", "skein-probe"),
+                guarded.getPath(),
+                STRANGER)
+            .replace("\n", "\r\n");
+    for (var task : RouteReplicas.of(state, asked.service(), clock.instant()).tasks()) {
+      var node = state.node(task.getNodeId());
+      for (var port : task.getStatus().getPortsList()) {
+        if (node != null && port.getTargetPort() == route.getTargetPort()) {
+          var replica = new InetSocketAddress(node.getStatus().getAddr(), port.getPublishedPort());
+          return new Question(Routes.address(guarded), task.getId(), replica, text);
+        }
+      }
+    }
+    return null;
+  }
+
+  /// Returns 0 without an answer.
+  private static int status(Question question) {
+    try (var socket = new Socket()) {
+      socket.connect(question.replica, TIMEOUT_MILLIS);
+      socket.setSoTimeout(TIMEOUT_MILLIS);
+      socket.getOutputStream().write(question.text.getBytes(US_ASCII));
+      var line = new String(socket.getInputStream().readNBytes("HTTP/1.1 200".length()), US_ASCII);
+      return line.matches("HTTP/1\\.\\d \\d{3}") ? Integer.parseInt(line.split(" ", 2)[1]) : 0;
+    } catch (IOException _) {
+      return 0;
+    }
+  }
+}

@@ -1,0 +1,138 @@
+package dev.skein.manager.stack;
+
+import dev.skein.common.text.UserText;
+import dev.skein.manager.review.ChangeReview;
+import dev.skein.manager.review.LossNotices;
+import dev.skein.manager.review.Losses;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.route.Routes;
+import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.FieldChange;
+import dev.skein.proto.v1.Loss;
+import dev.skein.proto.v1.LossType;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackDefinition;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+
+/// Reviews a whole deployment. Beyond the losses of any change, a deployment undoes what its file
+/// lacks: edits and maintenance. Pure.
+final class DeploymentReview {
+  private static final int PATHS_NAMED = 5;
+
+  private DeploymentReview() {}
+
+  /// @param deployed the state after all steps
+  /// @param stack its latest revision is the deployment
+  static List<Loss> of(ClusterState before, TrialState deployed, Stack stack) throws Rejection {
+    var after = new TrialState(deployed.state(), deployed.now());
+    var stored = before.objects(Kinds.STACK).get(stack.getId());
+    if (stored != null && stored.getHeldRoutesCount() > 0) {
+      after.update(Kinds.STACK, stored.toBuilder().clearHeldRoutes().build());
+    }
+    var losses = new ArrayList<>(ChangeReview.of(before, after.state()));
+    var isRollback = Stacks.latest(stack).getRestores() > 0;
+    for (var running : Stacks.members(before, Kinds.SERVICE, stack.getSpec().getName()).values()) {
+      var was = running.getSpec();
+      var next = after.state().serviceByName(was.getName());
+      if (next != null && !next.getSpec().equals(was)) {
+        losses.addAll(endedMaintenance(was, next.getSpec()));
+        if (stored != null && !isRollback) {
+          var changes = RevisionDiff.between(after.state(), was, next.getSpec());
+          losses.addAll(undoneEdits(before, stored, was.getName(), changes));
+        }
+      }
+    }
+    return losses;
+  }
+
+  /// Returns what the rollback after a failed step takes away, as far as the channels hear of it.
+  /// Nobody can be asked about that rollback.
+  static List<Loss> ofAutomaticRollback(TrialState step, Stack before, Stack after) {
+    if (Stacks.latest(after).getNumber() == Stacks.latest(before).getNumber()) {
+      return List.of();
+    }
+    var trial = new TrialState(step.state(), step.now());
+    var _ = new DeploymentDryRun(trial, after, key -> key, new StackErrors());
+    try {
+      return LossNotices.told(of(step.state(), trial, after));
+    } catch (Rejection _) {
+      // The rollback's own steps will fail for the same reason.
+      return List.of();
+    }
+  }
+
+  /// Adds the losses to an answer, and to its warnings.
+  static DeployStackResponse.Builder tell(DeployStackResponse.Builder answer, List<Loss> losses) {
+    return answer.addAllLosses(losses).addAllWarnings(Losses.texts(losses));
+  }
+
+  private static List<Loss> endedMaintenance(ServiceSpec was, ServiceSpec is) {
+    var reopened = inMaintenance(was);
+    reopened.removeAll(inMaintenance(is));
+    return reopened.stream()
+        .map(
+            address ->
+                Losses.of(
+                    LossType.LOSS_TYPE_MAINTENANCE,
+                    address,
+                    "service %s: this ends the maintenance of %s",
+                    was.getName(),
+                    address))
+        .toList();
+  }
+
+  private static Set<String> inMaintenance(ServiceSpec spec) {
+    return spec.getRoutesList().stream()
+        .filter(Route::hasMaintenance)
+        .map(Routes::address)
+        .collect(Collectors.toCollection(TreeSet::new));
+  }
+
+  /// The edits are the difference between the latest revision and the last one from a file.
+  private static List<Loss> undoneEdits(
+      ClusterState state, Stack stack, String service, List<FieldChange> changes) {
+    var fromFile =
+        stack.getRevisionsList().reversed().stream()
+            .filter(revision -> !revision.getEdited())
+            .findFirst()
+            .orElse(stack.getRevisions(0));
+    var edited =
+        SpecDiff.between(
+                spec(Stacks.definition(state, fromFile), service),
+                spec(Stacks.definition(state, Stacks.latest(stack)), service))
+            .stream()
+            .map(FieldChange::getPath)
+            .collect(Collectors.toSet());
+    var undone =
+        changes.stream()
+            .map(FieldChange::getPath)
+            .filter(path -> edited.contains(path) && !path.endsWith("].SecretID"))
+            .toList();
+    return undone.isEmpty()
+        ? List.of()
+        : List.of(
+            Losses.of(
+                LossType.LOSS_TYPE_EDIT,
+                service,
+                "service %s: this undoes edits that the file lacks: %s",
+                service,
+                UserText.some(undone, PATHS_NAMED)));
+  }
+
+  private static ServiceSpec spec(StackDefinition definition, String service) {
+    return definition.getServicesList().stream()
+        .map(each -> each.getSpec())
+        .filter(spec -> spec.getName().equals(service))
+        .findFirst()
+        .orElse(ServiceSpec.getDefaultInstance());
+  }
+}

@@ -1,0 +1,34 @@
+package dev.skein.model.review;
+
+import dev.skein.proto.v1.Loss;
+import io.grpc.Context;
+import io.grpc.Metadata;
+import java.util.List;
+import java.util.Set;
+
+/// The losses that a request may cause. A request without a consent may cause all of them, and gets
+/// them as warnings.
+public record Consent(Set<String> lossIds) {
+  /// The HTTP header of a consent: the ids with commas between them, or any other word for none.
+  public static final String HEADER = "Skein-Accept-Losses";
+
+  /// The same in a call to the leader.
+  public static final Metadata.Key<String> KEY =
+      Metadata.Key.of("skein-accept-losses", Metadata.ASCII_STRING_MARSHALLER);
+
+  /// The trailer of a refusal, with a serialized `Review`.
+  public static final Metadata.Key<byte[]> REVIEW =
+      Metadata.Key.of("skein-review-bin", Metadata.BINARY_BYTE_MARSHALLER);
+
+  /// The consent of the present call, if it has one.
+  public static final Context.Key<Consent> CURRENT = Context.key("skein-consent");
+
+  /// Reads the value of a header.
+  public static Consent parse(String text) {
+    return new Consent(Set.copyOf(List.of(text.split("\\s*,\\s*", -1))));
+  }
+
+  public boolean covers(List<Loss> losses) {
+    return losses.stream().map(Loss::getId).allMatch(lossIds::contains);
+  }
+}

@@ -20,7 +20,6 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import java.io.IOException;
 import java.net.Inet6Address;
-import java.nio.file.Files;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -32,10 +31,8 @@ import org.jspecify.annotations.Nullable;
 /// Carries out a plan: installs, founds, joins, promotes, and waits until the nodes work. It keeps
 /// no state of its own. After an interruption, a new survey finds what is left to do.
 final class ClusterSetup {
-  private static final Duration INSTALL_LIMIT = Duration.ofMinutes(60);
   private static final Duration READY_LIMIT = Duration.ofMinutes(5);
   private static final Duration LOOK_PAUSE = Duration.ofMillis(250);
-  private static final int COPY_BYTES = 1 << 20;
 
   private final CommandContext context;
   private final Map<Machine, MachineFacts> facts;
@@ -64,51 +61,7 @@ final class ClusterSetup {
   ///
   /// @param nodes machines of the cluster that may have the package
   void install(Packages packages, String version, List<Machine> nodes) throws IOException {
-    var debs = new HashMap<String, Packages.Deb>();
-    for (var place : plan.places()) {
-      var architecture = place.machine().text("architecture");
-      if (!debs.containsKey(architecture)) {
-        debs.put(architecture, packages.find(version, architecture, nodes, progress));
-      }
-    }
-    progress.inParallel(
-        facts.entrySet(),
-        each -> each.getKey().name(),
-        each ->
-            install(
-                each.getKey(),
-                each.getValue(),
-                places.containsKey(each.getKey()) ? version : "",
-                debs));
-  }
-
-  private void install(
-      Machine machine, MachineFacts known, String version, Map<String, Packages.Deb> debs)
-      throws IOException {
-    try (var run = machine.start(INSTALL_LIMIT, "install", version, known.text("user"))) {
-      ScriptRun.Listener steps =
-          (key, value) -> {
-            if (key.equals("step")) {
-              progress.show(machine.name(), value);
-            }
-          };
-      if (run.readUntil("wants", steps).containsValue("package")) {
-        copy(Objects.requireNonNull(debs.get(known.text("architecture"))), machine, run);
-      }
-      run.finish(steps);
-    }
-  }
-
-  private void copy(Packages.Deb deb, Machine machine, ScriptRun run) throws IOException {
-    run.send(deb.digest());
-    var size = Files.size(deb.file());
-    var grain = context.terminal() ? 1 : 50;
-    try (var in = Files.newInputStream(deb.file())) {
-      for (long sent = 0; sent < size && run.send(in.readNBytes(COPY_BYTES)); sent += COPY_BYTES) {
-        progress.show(
-            machine.name(), "copying the package: " + 100 * sent / size / grain * grain + "%");
-      }
-    }
+    new PackageSetup(context, facts, progress).install(packages, version, places.keySet(), nodes);
   }
 
   /// Makes a machine the witness. Call it before anything is changed.

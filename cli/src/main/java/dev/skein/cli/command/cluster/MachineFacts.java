@@ -62,7 +62,7 @@ record MachineFacts(String name, Map<String, String> report) {
     }
     if (isMember) {
       return "";
-    } else if (!text("state").isEmpty() && !text("state").equals("inactive")) {
+    } else if (isNode()) {
       return "it belongs to another cluster, or was removed from this one; to give that up with its"
           + " tasks, run there: skein swarm leave --force";
     } else if (cluster.named(hostname).isPresent()) {
@@ -70,9 +70,24 @@ record MachineFacts(String name, Map<String, String> report) {
       var joining = text("state").isEmpty() ? "" : "if it is still joining, try again; otherwise ";
       return "the cluster has a node %s already; %sremove that with \"skein node rm\", or %s"
           .formatted(hostname, joining, RENAME);
-    } else if (text("problems").isEmpty() && candidates().isEmpty()) {
-      return "it has no address that other nodes could use: name one with --advertise-addr";
+    } else if (!text("swarm").isEmpty()) {
+      return "it is a member of a Docker Swarm, which holds the ports that Skein needs. Move each"
+          + " stack with \"skein stack import --from ssh://%s STACK\", and only then leave that swarm"
+              .formatted(name)
+          + (ownProblem().isEmpty() ? "" : "; also, " + ownProblem());
     }
-    return text("problems");
+    return ownProblem();
+  }
+
+  /// Whether it belongs to any cluster of Skein.
+  boolean isNode() {
+    return !text("state").isEmpty() && !text("state").equals("inactive");
+  }
+
+  /// Returns what keeps it out of every cluster, apart from Docker's Swarm; empty if nothing does.
+  String ownProblem() {
+    return text("problems").isEmpty() && candidates().isEmpty()
+        ? "it has no address that other nodes could use: name one with --advertise-addr"
+        : text("problems");
   }
 }

@@ -29,7 +29,12 @@ listening() {
   done
 }
 
-free_mib() { df -Pm "$1" | awk 'NR == 2 { print $4 }'; }
+free_mib() { df -Pk "$1" | awk 'NR == 2 { print int($4 / 1024) }'; }
+
+# Asks this machine's dockerd, whatever root's context says. A stopped one is not woken by its socket.
+ask_docker() {
+  grep -qsx dockerd /proc/[0-9]*/comm && PATH=$PATH:/snap/bin timeout 20 docker -H unix:///var/run/docker.sock "$@" 2>/dev/null
+}
 
 # problem TEXT: notes what keeps this machine from becoming a node.
 problem() { problems="${problems:+$problems; also, }$1"; }
@@ -64,10 +69,13 @@ resources() {
   memory=$(awk '/^MemTotal:/ { print int($2 / 1024) }' /proc/meminfo)
   # The kernel keeps a part.
   [ "$memory" -ge 430 ] || problem "it has $memory MiB of memory, and a node needs 512 MiB"
+  swarm=$(ask_docker info --format '{{.Swarm.LocalNodeState}}' | grep -xE 'active|pending|locked|error')
+  say swarm "$swarm"
   for port in $({ listening tcp 0A && listening udp 07; } | sort -u); do
-    case $port in
-      2377/tcp | 2378/tcp | 7946/tcp | 2377/udp | 4789/udp) problem "another program uses $port; 'ss -tulpn' names it there" ;;
-      80/tcp | 443/tcp) say warning "another program uses $port: stop it, or this node can't serve routes" ;;
+    case $port${swarm:+ of a swarm} in
+      2377/tcp\ * | 7946/tcp\ * | 4789/udp\ *) ;;
+      2377/* | 2378/tcp* | 7946/tcp | 4789/udp) problem "another program uses $port; 'ss -tulpn' names it there" ;;
+      80/tcp* | 443/tcp*) say warning "another program uses $port: stop it, or this node can't serve routes" ;;
     esac
   done
 }

@@ -61,6 +61,7 @@ class RolesTest {
       capacity.plan       | 200 403     403     200
       problem.list        | 200 200     200     200
       route.list          | 200 200     200     200
+      route.public        | 200 200     200     200
       route.ca            | 200 200     200     200
       route.renew         | 403 403     403     404 | | {"Host": "any.example.com"}
       service.list        | 200 200     200     200 | ?status=1
@@ -154,6 +155,7 @@ class RolesTest {
       run.renew           | 403 403     404     404 | $S_web
       run.attach          | 403 403     201     201 | $S_web
       stack.compose       | 403 403     200/403 200 | $S | {"File": $PASTED}
+      stack.pasted        | 403 403     200/404 200 | $S
       stack.deploy        | 403 403     200/403 200 | $S | $FILE
       stack.binds         | 403 403     200/403 200 | $S | {}
       stack.rollback      | 403 403     200/404 200 | $S | {"Revision": 1}

@@ -5,7 +5,7 @@ import dev.skein.common.time.RealTime;
 import dev.skein.host.libc.Libc;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.http.HttpProxy;
-import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.ProxyHello;
 import dev.skein.proto.v1.ProxyOrder;
 import dev.skein.proto.v1.ProxyReport;
@@ -131,7 +131,8 @@ public final class ProxyMain {
     var own = List.copyOf(sockets.values());
     var hello =
         ProxyHello.newBuilder().setBuild(build).setRetiring(retired != null).setSockets(own.size());
-    hello.setFeatureLevel(FeatureLevels.PROGRAM);
+    // `FeatureLevels` would load the descriptors of all messages.
+    hello.setFeatureLevel(Feature.FEATURE_MEANINGS_VALUE);
     reports.greet(daemon, withStats().setHello(hello), own);
     while (true) {
       var order = ProxyOrder.parseFrom(daemon.receive(ORDER_BYTES_MAX));

@@ -7,7 +7,7 @@
 need_root
 need_programs systemd-nspawn ip nft nsenter pgrep curl
 
-# root_file_system DIRECTORY [SUITE]: builds a rented server's system unless it exists. What the package depends on is not
+# root_file_system DIRECTORY [SUITE [PACKAGE,...]]: builds a rented server's system unless it exists. What the package depends on is not
 # installed, but apt finds it in a repository on the machine's own disk. This step needs the host's network and its /run.
 root_file_system() (
   mkdir -p "$(dirname "$1")"
@@ -20,7 +20,7 @@ root_file_system() (
   part_record "$new"
   chmod 755 "$new"
   # shellcheck disable=SC2016 # mmdebstrap expands the hook.
-  mmdebstrap -q --variant=apt --include=systemd-sysv,procps,openssh-server,sudo --customize-hook='
+  mmdebstrap -q --variant=apt --include="systemd-sysv,procps,openssh-server,sudo${3:+,$3}" --customize-hook='
     set -e
     mkdir -p "$1/srv/repository/partial"
     APT_CONFIG=$MMDEBSTRAP_APT_CONFIG apt-get -qq install --download-only --no-install-recommends \

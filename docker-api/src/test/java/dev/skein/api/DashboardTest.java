@@ -16,6 +16,7 @@ import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
+import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.LabPulse;
 import dev.skein.proto.v1.Node;
@@ -89,6 +90,8 @@ class DashboardTest {
             (_, observer) -> observer.onError(Status.UNIMPLEMENTED.asException()),
             new ClusterStats(CLOCK),
             new ProblemTracker(store, Map::of, List::of, CLOCK, System::nanoTime),
+            new VolumeQueries(
+                (_, _) -> CompletableFuture.completedFuture(false), new IdSource(new Random(1))),
             new IdSource(new Random(3)),
             CLOCK,
             Thread::startVirtualThread);

@@ -14,6 +14,7 @@ import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
+import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
@@ -92,6 +93,8 @@ class RealControlTest {
                     Status.UNIMPLEMENTED.withDescription("no logs here").asException()),
             new ClusterStats(InstantSource.system()),
             new ProblemTracker(store, Map::of, List::of, InstantSource.system(), System::nanoTime),
+            new VolumeQueries(
+                (_, _) -> CompletableFuture.completedFuture(false), new IdSource(new Random(1))),
             new IdSource(new Random(3)),
             InstantSource.system(),
             task -> Thread.ofVirtual().start(task));

@@ -156,6 +156,8 @@ final class TwoStacks implements AutoCloseable {
             logs::logs,
             stats,
             problems,
+            new VolumeQueries(
+                (_, _) -> CompletableFuture.completedFuture(false), new IdSource(new Random(1))),
             ids,
             clock,
             Thread::startVirtualThread),

@@ -298,6 +298,7 @@ public final class ManagerNode implements AutoCloseable {
                 logs::logs,
                 stats,
                 problems,
+                questions,
                 ids,
                 config.clock(),
                 calls));

@@ -89,6 +89,15 @@ public final class CommandContext {
         "root".equals(System.getProperty("user.name")));
   }
 
+  /// Returns a context for the same daemon that has no terminal, and prints all to one stream.
+  public CommandContext printingTo(PrintStream stream) {
+    var other =
+        new CommandContext(stream, stream, environment, wall, nanoTime, interrupts, false, root);
+    other.connectTo(host, tlsCa, tlsCert, tlsKey);
+    other.useContext(contextName);
+    return other;
+  }
+
   public void connectTo(
       @Nullable String host, @Nullable String ca, @Nullable String cert, @Nullable String key) {
     this.host = host;

@@ -10,6 +10,7 @@ import dev.skein.manager.query.PagedListing;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.stack.StackRequests;
 import dev.skein.manager.stack.StackViews;
+import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.CreateObjectRequest;
@@ -124,6 +125,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
       BiConsumer<LogsRequest, StreamObserver<LogsResponse>> logs,
       ClusterStats stats,
       ProblemTracker problems,
+      VolumeQueries questions,
       IdSource ids,
       InstantSource clock,
       Executor streams) {
@@ -133,12 +135,12 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     this.logs = logs;
     this.clock = clock;
     this.streams = new StreamRunner(streams);
-    this.services = new ServiceRequests(store, mutations, problems, ids, clock);
+    this.services = new ServiceRequests(store, mutations, problems, questions, ids, clock);
     this.nodes = new NodeRequests(store, mutations, succession, clock);
     this.objects = new ObjectRequests(store, mutations, ids, clock);
     this.capacity = new CapacityRequests(store, mutations, stats, ids, clock);
     this.routes = new RouteRequests(store, mutations, stats, problems, clock);
-    this.stacks = new StackRequests(store, mutations, ids, clock);
+    this.stacks = new StackRequests(store, mutations, questions, ids, clock);
   }
 
   // ---- Reading

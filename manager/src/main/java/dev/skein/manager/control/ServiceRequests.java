@@ -8,6 +8,8 @@ import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.service.query.Convergence;
 import dev.skein.manager.service.query.ServiceExplanation;
+import dev.skein.manager.stack.FoundData;
+import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.CreateServiceResponse;
@@ -22,6 +24,7 @@ import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
 import io.grpc.StatusException;
 import java.time.InstantSource;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /// Carries out the control API's requests about one service.
@@ -31,16 +34,21 @@ record ServiceRequests(
     ClusterStore store,
     MutationExecutor mutations,
     ProblemTracker problems,
+    VolumeQueries questions,
     IdSource ids,
     InstantSource clock) {
   CompletableFuture<CreateServiceResponse> create(CreateServiceRequest request) {
+    var state = store.state();
+    var asked = FoundData.ask(state, List.of(request.getSpec()), questions);
     return mutations
         .submit(new Mutation.CreateService(request, ids.next(), clock.instant()))
-        .thenApply(
-            done ->
+        .thenCombine(
+            asked,
+            (done, found) ->
                 CreateServiceResponse.newBuilder()
                     .setId(done.admitted().id())
                     .addAllWarnings(done.admitted().warnings())
+                    .addAllWarnings(found.warnings(state, request.getSpec()))
                     .setIndex(done.index())
                     .build());
   }

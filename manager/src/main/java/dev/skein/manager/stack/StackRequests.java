@@ -3,6 +3,7 @@ package dev.skein.manager.stack;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
@@ -10,6 +11,7 @@ import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.ChangeId;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
+import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.access.Principals;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.review.Consent;
@@ -24,6 +26,7 @@ import dev.skein.proto.v1.RenewRunRequest;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.RunStatus;
 import dev.skein.proto.v1.StackChange;
+import dev.skein.proto.v1.StackService;
 import dev.skein.proto.v1.StopStartRequest;
 import dev.skein.proto.v1.StopStartResponse;
 import dev.skein.proto.v1.UserRole;
@@ -40,12 +43,24 @@ import org.jspecify.annotations.Nullable;
 
 /// Carries out the requests that change stacks, on the leader. Each call blocks. Thread-safe.
 public record StackRequests(
-    ClusterStore store, MutationExecutor mutations, IdSource ids, InstantSource clock) {
+    ClusterStore store,
+    MutationExecutor mutations,
+    VolumeQueries nodes,
+    IdSource ids,
+    InstantSource clock) {
   public DeployStackResponse deploy(DeployStackRequest request)
       throws StatusException, InterruptedException {
     var admission = admission();
-    var change = new ChangeStack(request.getName(), state -> admission.deploy(state, request));
-    return carryOut(change, request.getDryRun());
+    var specs =
+        request.getContent().getServicesList().stream()
+            .map(StackService::getSpec)
+            .filter(
+                it -> request.getOnlyCount() == 0 || request.getOnlyList().contains(it.getName()))
+            .toList();
+    var found = UnaryResponse.await(FoundData.ask(store.state(), specs, nodes));
+    var mayTie = !DeployerRights.limits(deployer());
+    Rules rules = state -> found.amend(state, specs, admission.deploy(state, request), mayTie);
+    return carryOut(new ChangeStack(request.getName(), rules), request.getDryRun());
   }
 
   public DeployStackResponse rollback(RollbackStackRequest request)

@@ -18,6 +18,7 @@ import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.EventLog;
 import dev.skein.manager.rpc.CallThreads;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
+import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.access.Principals;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Certificate;
@@ -73,6 +74,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
@@ -159,6 +161,8 @@ class ControlServiceTest {
             },
             new ClusterStats(InstantSource.fixed(NOW)),
             new ProblemTracker(store, Map::of, () -> PEERS, InstantSource.fixed(NOW), () -> 0),
+            new VolumeQueries(
+                (_, _) -> CompletableFuture.completedFuture(false), new IdSource(new Random(1))),
             new IdSource(random),
             InstantSource.fixed(NOW),
             threads);

@@ -14,6 +14,7 @@ import dev.skein.manager.rpc.ChangeId;
 import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.LeaderLocator;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
+import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.CreateServiceRequest;
@@ -42,6 +43,7 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -81,6 +83,8 @@ class RepeatedChangeTest {
             (_, _) -> {},
             new ClusterStats(clock),
             new ProblemTracker(store, Map::of, List::of, clock, () -> 0),
+            new VolumeQueries(
+                (_, _) -> CompletableFuture.completedFuture(false), new IdSource(new Random(1))),
             ids,
             clock,
             threads);

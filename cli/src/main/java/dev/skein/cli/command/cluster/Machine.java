@@ -137,8 +137,17 @@ final class Machine {
   ///
   /// @param arguments begin with the function's name, and have no quotes
   ScriptRun start(Duration limit, String... arguments) throws IOException {
+    return startScript(ScriptRun.encoded("machine.sh"), limit, arguments);
+  }
+
+  boolean hasFreeSudo() {
+    return !sudo.isEmpty() && password.isEmpty();
+  }
+
+  /// As [#start], with another script, in Base64.
+  ScriptRun startScript(String script, Duration limit, String... arguments) throws IOException {
     var words = "'" + ScriptRun.LOADER + "' skein '" + String.join("' '", arguments) + "'";
     var process = SshChannel.run(address, sudo + "sh -c " + words);
-    return new ScriptRun(process, arguments[0], limit, password);
+    return new ScriptRun(process, script, arguments[0], limit, password);
   }
 }

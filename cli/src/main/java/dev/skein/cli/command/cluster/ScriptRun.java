@@ -15,8 +15,9 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/// One run of `machine.sh`, which reports in lines of a key and a value. One thread owns it.
-final class ScriptRun implements AutoCloseable {
+/// One run of a script such as `machine.sh`, which reports in lines of a key and a value. One
+/// thread owns it.
+public final class ScriptRun implements AutoCloseable {
   /// Takes the script from standard input, and leaves the rest of the input to it. It skips a
   /// password that sudo has not asked for. Every login shell passes it on in single quotes.
   static final String LOADER =
@@ -33,15 +34,17 @@ final class ScriptRun implements AutoCloseable {
   private String complaint = "the connection ended";
 
   /// Hears each line of the report as it arrives.
-  interface Listener {
+  public interface Listener {
     Listener NONE = (_, _) -> {};
 
     void hear(String key, String value) throws IOException;
   }
 
   /// @param process runs [#LOADER], with its errors in its output; it is ended at the limit
+  /// @param script in Base64
   /// @param password for sudo; may be empty
-  ScriptRun(Process process, String verb, Duration limit, String password) throws IOException {
+  ScriptRun(Process process, String script, String verb, Duration limit, String password)
+      throws IOException {
     this.process = process;
     this.verb = verb;
     this.limit = limit;
@@ -53,7 +56,7 @@ final class ScriptRun implements AutoCloseable {
     send(password);
     // sudo-rs swallows what arrives together with the password.
     var _ = readUntil("loader", Listener.NONE);
-    send("script\n" + encoded("machine.sh"));
+    send("script\n" + script);
   }
 
   /// Returns a resource of this package in Base64.
@@ -79,7 +82,7 @@ final class ScriptRun implements AutoCloseable {
   }
 
   /// Ends the input, and reads the rest of the report.
-  Map<String, String> finish(Listener listener) throws IOException {
+  public Map<String, String> finish(Listener listener) throws IOException {
     try {
       process.getOutputStream().close();
     } catch (IOException ended) {
@@ -91,7 +94,7 @@ final class ScriptRun implements AutoCloseable {
   /// Reads up to and including a key, and returns the last value of each key.
   ///
   /// @throws FailureException if the script fails or ends before that
-  Map<String, String> readUntil(String last, Listener listener) throws IOException {
+  public Map<String, String> readUntil(String last, Listener listener) throws IOException {
     var report = new HashMap<String, String>();
     while (!report.containsKey(last)) {
       var line = nextLine();
@@ -109,6 +112,20 @@ final class ScriptRun implements AutoCloseable {
       }
     }
     return report;
+  }
+
+  /// Ends the report. The script must have awaited a line since its last one, and the process's
+  /// streams are then the caller's.
+  public Process handOver() {
+    send("");
+    return process;
+  }
+
+  /// Waits for the script's end, at most until the limit.
+  public int exitCode() {
+    var code = process.onExit().join().exitValue();
+    SshChannel.stopIfDying();
+    return code;
   }
 
   private String nextLine() throws FailureException {

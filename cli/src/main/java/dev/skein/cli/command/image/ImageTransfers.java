@@ -115,6 +115,13 @@ public final class ImageTransfers {
     }
   }
 
+  /// Loads the one image of an archive under a name.
+  public void loadAs(Path file, ImageName name) throws IOException {
+    try (var archive = spool(file)) {
+      send(ImageArchive.read(archive).getFirst().withTags(List.of(name.familiar())), isManager());
+    }
+  }
+
   private void load(List<PackedImage> images, boolean isManager) throws IOException {
     for (var image : images) {
       send(image, isManager);

@@ -1,5 +1,6 @@
 package dev.skein.cli.command.stack;
 
+import dev.skein.cli.command.stackimport.StackImportCommand;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
 import java.util.List;
@@ -16,6 +17,10 @@ public final class StackCommands {
         new Entry("diff", "Show what a deployment would change", StackDeployCommands::diff),
         new Entry("config", "Print a project as Skein reads it", StackConfigCommand::leaf),
         new Entry("export", "Print a running stack as a Compose file", StackExportCommand::leaf),
+        new Entry(
+            "import",
+            "Move a running Compose project or Swarm stack here",
+            () -> StackImportCommand.leaf(StackCommands::group)),
         Entry.ls("List stacks", StackListCommands::stacks),
         new Entry("services", "List the services of a stack", StackListCommands::services),
         new Entry("ps", "List the tasks of a stack", StackListCommands::tasks),

@@ -60,6 +60,9 @@ public final class StackExporter {
   /// The specs of the services by their names.
   private final Map<String, UnreadFields> specs = new TreeMap<>();
 
+  /// The services' keys in the file, by their names.
+  private final Map<String, String> keys = new LinkedHashMap<>();
+
   /// @param client leads to a manager of Skein or of Docker Swarm
   /// @param services the stack's, as the API lists them
   public StackExporter(String stack, EngineClient client, List<JsonElement> services) {
@@ -80,8 +83,19 @@ public final class StackExporter {
   ///
   /// @param order the services' names and dependencies, as far as they are known
   public String yaml(List<StackService> order) throws IOException {
+    var file = file(order);
+    declared.warnOfSecrets();
+    return ProjectPrinter.yaml(file.json());
+  }
+
+  /// Returns a service's key in the file that was written.
+  public String keyOf(String service) {
+    return keys.getOrDefault(service, service);
+  }
+
+  /// As [#yaml], for a caller that changes the file and supplies its secrets.
+  public YamlMapping file(List<StackService> order) throws IOException {
     var steps = takeSteps();
-    var keys = new LinkedHashMap<String, String>();
     specs.forEach((name, spec) -> keys.put(name, key(name, spec)));
     var services = new YamlMapping();
     for (var each : keys.entrySet()) {
@@ -91,10 +105,10 @@ public final class StackExporter {
           steps.getOrDefault(name, Map.of()).values().stream()
               .map(step -> ContainerFields.step(step, spec))
               .toList();
-      var service = service(each.getValue(), spec, keys).put("pre_start", hooks);
+      var service = service(each.getValue(), spec).put("pre_start", hooks);
       for (var known : order) {
         if (known.getSpec().getName().equals(name)) {
-          service.put("depends_on", dependencies(known.getDependsOnList(), keys));
+          service.put("depends_on", dependencies(known.getDependsOnList()));
         }
       }
       if (service.json().has("depends_on") && !service.json().has("deploy")) {
@@ -113,7 +127,7 @@ public final class StackExporter {
               .formatted(stack));
     }
     declared.addTo(file.set("services", services));
-    return ProjectPrinter.yaml(file.json());
+    return file;
   }
 
   /// Removes the jobs of `pre_start` from the services. They have no alias of their own.
@@ -154,8 +168,7 @@ public final class StackExporter {
         .orElse(declared.shortName(name));
   }
 
-  private YamlMapping service(String key, UnreadFields spec, Map<String, String> keys)
-      throws IOException {
+  private YamlMapping service(String key, UnreadFields spec) throws IOException {
     var task = spec.at("TaskTemplate");
     var container = task.at("ContainerSpec");
     var service = options(spec);
@@ -253,7 +266,7 @@ public final class StackExporter {
     return texts;
   }
 
-  private static YamlMapping dependencies(List<Dependency> all, Map<String, String> keys) {
+  private YamlMapping dependencies(List<Dependency> all) {
     var dependencies = new YamlMapping();
     for (var dependency : all) {
       var key = keys.get(dependency.getService());

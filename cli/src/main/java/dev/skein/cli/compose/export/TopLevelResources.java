@@ -249,15 +249,18 @@ final class TopLevelResources {
         .put("mode", file.has("Mode") ? "0" + Long.toOctalString(file.number("Mode")) : "");
   }
 
-  /// Adds the sections, and warns of the stack's objects that they don't cover.
-  void addTo(YamlMapping file) throws IOException {
-    for (var section : List.of(networks, volumes, secrets, configs)) {
-      section.addTo(file);
-    }
+  void warnOfSecrets() {
     if (!secrets.byKey.isEmpty()) {
       warn(
           "secrets are named, not exported; another cluster needs: "
               + String.join(", ", secrets.names()));
+    }
+  }
+
+  /// Adds the sections, and warns of the stack's objects that they don't cover.
+  void addTo(YamlMapping file) throws IOException {
+    for (var section : List.of(networks, volumes, secrets, configs)) {
+      section.addTo(file);
     }
     for (var section : List.of(networks, secrets, configs)) {
       var unused = new TreeSet<String>();

@@ -19,7 +19,11 @@ class MachineTest {
     var command = new ProcessBuilder("sh", "-c", before + ScriptRun.LOADER, "skein");
     command.command().addAll(List.of(words));
     return new ScriptRun(
-        command.redirectErrorStream(true).start(), words[0], limit, "$(exit 9) sesame");
+        command.redirectErrorStream(true).start(),
+        ScriptRun.encoded("machine.sh"),
+        words[0],
+        limit,
+        "$(exit 9) sesame");
   }
 
   @Test

@@ -62,10 +62,21 @@ public final class VolumeQueries extends VolumeAnswersGrpc.VolumeAnswersImplBase
   /// @return the answers by the nodes' ids; that of a silent node has an error
   public Map<String, VolumeAnswer> askAll(
       Collection<Node> nodes, VolumeQuestion.Builder question, Duration patience) {
-    var answers = new TreeMap<String, VolumeAnswer>();
-    sendAll(nodes, question, patience)
-        .forEach(each -> answers.put(each.getKey().getId(), each.getValue().join()));
-    return answers;
+    return startAsking(nodes, question, patience).join();
+  }
+
+  /// As [#askAll], without waiting.
+  public CompletableFuture<Map<String, VolumeAnswer>> startAsking(
+      Collection<Node> nodes, VolumeQuestion.Builder question, Duration patience) {
+    var pending = sendAll(nodes, question, patience);
+    var all = pending.stream().map(Map.Entry::getValue).toArray(CompletableFuture<?>[]::new);
+    return CompletableFuture.allOf(all)
+        .thenApply(
+            _ -> {
+              var answers = new TreeMap<String, VolumeAnswer>();
+              pending.forEach(each -> answers.put(each.getKey().getId(), each.getValue().join()));
+              return answers;
+            });
   }
 
   /// Asks nodes for their inventories, all at once.

@@ -8,6 +8,7 @@ import dev.skein.proto.v1.VolumeAnswer;
 import dev.skein.proto.v1.VolumeInventory;
 import dev.skein.proto.v1.VolumeQuestion;
 import dev.skein.worker.runtime.container.ContainerAccess;
+import dev.skein.worker.volume.store.ForeignData;
 import dev.skein.worker.volume.store.SeedPreviews;
 import dev.skein.worker.volume.store.VolumeStaging;
 import dev.skein.worker.volume.store.VolumeStore;
@@ -46,6 +47,10 @@ public final class VolumeQueryHandler implements AutoCloseable {
         case DISCARD -> discard(question.getDiscard());
         case RECOVER -> recover(question.getRecover());
         case SET_ASIDE -> staging.store().setAsideUnlessUsed(question.getSetAside());
+        case DATA ->
+            answer
+                .setFound(ForeignData.OF_NODE.among(question.getData()))
+                .setVolumes(dev.skein.worker.volume.store.VolumeInventory.of(staging.store()));
         case QUESTION_NOT_SET -> answer.setError("this node is too old for the question");
       }
     } catch (IOException | RuntimeException e) {

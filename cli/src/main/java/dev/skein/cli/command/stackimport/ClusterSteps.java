@@ -1,0 +1,218 @@
+package dev.skein.cli.command.stackimport;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.gson.JsonObject;
+import dev.skein.cli.client.RequestTarget;
+import dev.skein.cli.command.cluster.ClusterCommands;
+import dev.skein.cli.command.cluster.ScriptRun;
+import dev.skein.cli.command.image.ImageTransfers;
+import dev.skein.cli.command.stackimport.ImportPlan.Place;
+import dev.skein.cli.command.swarm.SwarmCommands;
+import dev.skein.cli.compose.convert.ConvertedStack;
+import dev.skein.cli.format.Json;
+import dev.skein.cli.framework.Command;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.cli.framework.Subcommand;
+import dev.skein.cli.image.CommandWorkspace;
+import dev.skein.cli.image.UserCache;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.StackList;
+import dev.skein.proto.v1.StackStatus;
+import dev.skein.proto.v1.StoredImageList;
+import dev.skein.proto.v1.Task;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.file.Files;
+import java.util.ArrayList;
+import java.util.List;
+
+/// What an import does in the cluster, mostly with the ordinary commands. Each step can be
+/// repeated.
+///
+/// @param stacks the commands below `skein stack`
+record ClusterSteps(
+    CommandContext context,
+    Command.Group stacks,
+    ImportHosts hosts,
+    ImportHost node,
+    ImportPlan plan) {
+  private static final String STACKS = "/skein/v1/stacks";
+
+  /// Copies the images that the cluster lacks. Before there is a cluster, the node keeps them.
+  void copyImages() throws IOException {
+    var present = new ArrayList<ImageName>();
+    if (plan.cluster().isEmpty()) {
+      try (var client = context.client()) {
+        client
+            .get("/skein/v1/images", StoredImageList.getDefaultInstance())
+            .getImagesList()
+            .forEach(
+                image -> image.getTagsList().forEach(tag -> present.add(ImageName.parse(tag))));
+      }
+    }
+    for (var image : plan.images()) {
+      var host = hosts.get(image.host());
+      if (present.contains(ImageName.parse(image.name()))) {
+        continue;
+      }
+      context.announce("Copying the image " + image.name());
+      if (host.isSameAs(node)
+          && (node.fact("manager").equals("true") || !plan.cluster().isEmpty())) {
+        var _ =
+            node.ask(
+                ImportHost.COPY_LIMIT,
+                ScriptRun.Listener.NONE,
+                List.of("load", image.id(), image.name()));
+      } else {
+        carry(host, image);
+      }
+    }
+  }
+
+  private void carry(ImportHost host, ImportPlan.Image image) throws IOException {
+    try (var workspace = new CommandWorkspace();
+        var client = context.client()) {
+      var archive =
+          workspace
+              .directoryIn(new UserCache(context.environment(), context.now()).scratch())
+              .resolve("image.tar");
+      host.download(data -> Files.copy(data, archive), "save", image.id());
+      new ImageTransfers(context, client, true).loadAs(archive, ImageName.parse(image.name()));
+    }
+  }
+
+  /// Makes the node a cluster, with the images that it has. Nothing may ask the user now.
+  void found() throws IOException {
+    context.announce("Creating the cluster " + plan.cluster());
+    var machine = node.address().toString();
+    quietly(ClusterCommands.group(), "create", List.of(plan.cluster(), machine));
+    useCreatedCluster();
+    node.refresh();
+    try (var client = context.client()) {
+      for (var image : plan.images()) {
+        new ImageTransfers(context, client, true).tag(image.name(), ImageName.parse(image.name()));
+      }
+    }
+  }
+
+  private void useCreatedCluster() {
+    context.connectTo(null, null, null, null);
+    context.useContext(plan.cluster());
+  }
+
+  void createObjects() throws IOException {
+    try (var client = context.client()) {
+      for (var each : plan.creations()) {
+        if (DestinationCheck.exists(each, client)) {
+          continue;
+        }
+        var body = new JsonObject();
+        body.addProperty("Name", each.name());
+        if (each.kind().equals("network")) {
+          body.addProperty("Driver", "overlay");
+          body.addProperty("Attachable", true);
+          body.addProperty("Internal", !each.data().isEmpty());
+        } else {
+          body.addProperty("Data", each.data());
+        }
+        if (plan.names().contains(each.stack())) {
+          Json.make(body, "Labels").addProperty(ConvertedStack.STACK_LABEL, each.stack());
+        }
+        var _ = client.post("/" + each.kind() + "s/create", body);
+      }
+    }
+  }
+
+  /// Lets the leader find a deployment's errors while the source still runs.
+  void rehearse(ProjectFolder folder) throws IOException {
+    quietly(stacks, "diff", folder.arguments());
+  }
+
+  /// Runs a command, and shows its output only if it fails.
+  private void quietly(Command group, String name, List<String> words) throws IOException {
+    var said = new ByteArrayOutputStream();
+    var code = ExitCode.FAILURE;
+    try (var stream = new PrintStream(said, true, UTF_8)) {
+      code = Subcommand.run(context.printingTo(stream), group, name, words);
+    } finally {
+      if (code != ExitCode.SUCCESS) {
+        context.err().print(said.toString(UTF_8));
+      }
+    }
+    if (code != ExitCode.SUCCESS) {
+      throw new FailureException("the step \"%s\" has failed".formatted(name));
+    }
+  }
+
+  /// Returns false if the user has ended the wait, while the deployment goes on.
+  boolean deploy(ProjectFolder folder, String timeout) throws IOException {
+    var words = new ArrayList<>(List.of("--timeout", timeout));
+    words.addAll(folder.arguments());
+    var code = Subcommand.run(context, stacks, "deploy", words);
+    var name = folder.stack().name();
+    try (var client = context.client()) {
+      var state =
+          client
+              .get(RequestTarget.of(STACKS, name).path("/status"), StackStatus.getDefaultInstance())
+              .getState();
+      if (state == DeploymentState.DEPLOYMENT_STATE_DEPLOYING) {
+        return false;
+      } else if (code != ExitCode.SUCCESS || state != DeploymentState.DEPLOYMENT_STATE_DEPLOYED) {
+        throw new FailureException(name + " has not become healthy");
+      }
+      var copies =
+          plan.copies().stream()
+              .filter(it -> it.place() == Place.VOLUME && it.stack().equals(name));
+      for (var service : copies.flatMap(it -> it.services().stream()).distinct().toList()) {
+        var tasks =
+            client.list(
+                RequestTarget.of("/tasks").filter("service", service), Task.getDefaultInstance());
+        if (tasks.stream()
+            .anyMatch(
+                it ->
+                    it.getSlot() == 1
+                        && TaskStates.isRunning(it)
+                        && !it.getNodeId().equals(node.fact("node")))) {
+          throw new FailureException(
+              "%s has started without its data, which is on %s".formatted(service, node.name()));
+        }
+      }
+    }
+    return true;
+  }
+
+  /// Removes the stacks, and the cluster if the import has created it. The volumes stay.
+  void undo() throws IOException {
+    if (!plan.cluster().isEmpty()) {
+      node.refresh();
+      if (!context.contexts().exists(plan.cluster()) && node.fact("node").isEmpty()) {
+        return;
+      }
+      context.useContext(null);
+      context.connectTo(node.address().toString(), null, null, null);
+    }
+    var present = new ArrayList<String>();
+    try (var client = context.client()) {
+      client
+          .get(STACKS, StackList.getDefaultInstance())
+          .getStacksList()
+          .forEach(it -> present.add(it.getName()));
+    }
+    present.retainAll(plan.names());
+    if (!present.isEmpty()) {
+      quietly(stacks, "rm", present);
+    }
+    if (!plan.cluster().isEmpty()) {
+      quietly(SwarmCommands.group(), "leave", List.of("--force"));
+      if (context.contexts().exists(plan.cluster())) {
+        context.contexts().remove(plan.cluster());
+      }
+    }
+  }
+}

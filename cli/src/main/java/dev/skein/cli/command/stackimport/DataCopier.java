@@ -1,0 +1,132 @@
+package dev.skein.cli.command.stackimport;
+
+import dev.skein.cli.command.cluster.ScriptRun;
+import dev.skein.cli.command.stackimport.ImportPlan.Copy;
+import dev.skein.cli.format.HumanUnits;
+import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.FailureException;
+import dev.skein.common.text.UserText;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.LongConsumer;
+
+/// Brings one copy on the node up to date with rsync, round by round. Between two machines, this
+/// process carries rsync's bytes, so that neither machine needs a login to the other.
+final class DataCopier {
+  /// rsync's exit codes for files that change or vanish while it reads.
+  private static final Set<Long> OF_RUNNING_SOURCE = Set.of(23L, 24L);
+
+  private static final int BUFFER_BYTES = 256 << 10;
+  private static final long SHOW_NANOS = 250_000_000;
+
+  private final CommandContext context;
+  private final Copy copy;
+  private final ImportHost source;
+  private final ImportHost node;
+  private final String data;
+  private final String stage;
+
+  /// Files that have changed after this time of Docker's machine are compared by their contents. An
+  /// earlier command may have left any file behind its source.
+  private long since;
+
+  private long shownAt;
+
+  /// @param place the answer of `prepare` or `locate`
+  DataCopier(
+      CommandContext context,
+      Copy copy,
+      ImportHost source,
+      ImportHost node,
+      Map<String, String> place) {
+    this.context = context;
+    this.copy = copy;
+    this.source = source;
+    this.node = node;
+    data = place.getOrDefault("data", "");
+    stage = place.getOrDefault("stage", "");
+  }
+
+  /// @param isLast whether the source is stopped, so that every file must arrive
+  void round(boolean isLast) throws IOException {
+    var report = source.isSameAs(node) ? onOneMachine() : betweenMachines();
+    if (context.terminal()) {
+      context.err().print("\r\u001b[K");
+    }
+    var code = report.containsKey("code") ? ImportHost.number(report, "code") : -1;
+    if (code == 0) {
+      // File times come from a coarse clock.
+      since = ImportHost.number(report, "now") - 1;
+    } else if (isLast || !OF_RUNNING_SOURCE.contains(code)) {
+      var cause = source.errors() + (source.isSameAs(node) ? "" : " " + node.errors());
+      throw new FailureException(
+          "%s could not be copied: %s"
+              .formatted(copy.origin(), cause.isBlank() ? "the connection broke" : cause.strip()));
+    }
+  }
+
+  private Map<String, String> onOneMachine() throws IOException {
+    return node.ask(
+        ImportHost.COPY_LIMIT,
+        (key, value) -> {
+          if (key.equals("copied")) {
+            show(ImportHost.number(Map.of(key, value), key));
+          }
+        },
+        List.of("copy", copy.path(), Long.toString(since), stage));
+  }
+
+  private Map<String, String> betweenMachines() throws IOException {
+    try (var sender =
+            source.start(
+                ImportHost.COPY_LIMIT, List.of("send", copy.path(), Long.toString(since)));
+        var receiver = node.start(ImportHost.COPY_LIMIT, List.of("receive", stage))) {
+      var now = sender.readUntil("ready", ScriptRun.Listener.NONE).getOrDefault("now", "");
+      var _ = receiver.readUntil("ready", ScriptRun.Listener.NONE);
+      var from = sender.handOver();
+      var to = receiver.handOver();
+      Thread.ofPlatform()
+          .daemon()
+          .start(() -> carry(to.getInputStream(), from.getOutputStream(), _ -> {}));
+      carry(from.getInputStream(), to.getOutputStream(), this::show);
+      var code = sender.exitCode();
+      var _ = receiver.exitCode();
+      return Map.of("now", now, "code", Integer.toString(code));
+    }
+  }
+
+  private static void carry(InputStream in, OutputStream out, LongConsumer progress) {
+    try (in;
+        out) {
+      var buffer = new byte[BUFFER_BYTES];
+      var total = 0L;
+      for (int count; (count = in.read(buffer)) >= 0; ) {
+        out.write(buffer, 0, count);
+        out.flush();
+        total += count;
+        progress.accept(total);
+      }
+    } catch (IOException _) {
+      // One end has gone, and rsync's exit code tells why.
+    }
+  }
+
+  private void show(long bytes) {
+    if (context.terminal() && context.nanoTime() - shownAt > SHOW_NANOS) {
+      shownAt = context.nanoTime();
+      context
+          .err()
+          .print("\r\u001b[K" + UserText.oneLine(copy.origin()) + ": " + HumanUnits.bytes(bytes));
+      context.err().flush();
+    }
+  }
+
+  /// Gives the copy its name, unless that was done before.
+  void place() throws IOException {
+    var _ = node.ask("place", stage, data, copy.isFile() ? "file" : "directory");
+  }
+}

@@ -1,0 +1,66 @@
+package dev.skein.cli.command.stackimport;
+
+import dev.skein.cli.client.DaemonAddress;
+import java.util.List;
+
+/// The script that starts an import's source again, and the steps that a user takes to run it.
+/// Pure.
+record WayBack(ImportPlan plan, DaemonAddress.Ssh source) {
+  /// A swarm's state is read when Docker starts. That start ends the other containers too.
+  private static final String SWARM =
+      """
+      if [ -d swarm ] && [ "$(docker info --format '{{.Swarm.LocalNodeState}}')" = inactive ]; then
+        if ss -Hltn 'sport = :2377' | grep -q .; then
+          echo 'Skein still has the ports of the swarm: remove it from this machine first.' >&2
+          exit 1
+        fi
+        root=$(docker info --format '{{.DockerRootDir}}')
+        running=$(docker ps -q)
+        systemctl stop docker.socket docker.service
+        [ ! -e "$root/swarm" ] || mv "$root/swarm" "swarm.replaced.$(date +%s)"
+        cp -a swarm "$root/swarm"
+        systemctl start docker.service
+        [ -z "$running" ] || docker start $running
+        timeout 300 sh -c 'until docker service ls >/dev/null 2>&1; do sleep 1; done' ||
+          { echo 'The swarm has not come back within 300 s: see "journalctl -u docker".' >&2 && exit 1; }
+      fi
+      """;
+
+  /// The import's directory on Docker's machine.
+  String directory() {
+    return "/var/lib/skein-import/" + plan.names().getFirst();
+  }
+
+  /// One failed command does not keep the other containers from starting.
+  String script() {
+    var text = new StringBuilder();
+    text.append(
+            "#!/bin/sh\n"
+                + "# Starts in Docker what skein stack import has stopped, with the data that it"
+                + " had then.\n")
+        .append(
+            "set -e\n"
+                + "export DOCKER_HOST=unix:///var/run/docker.sock PATH=$PATH:/usr/sbin:/snap/bin\n")
+        .append("cd " + directory() + "\n")
+        .append(plan.leavesSwarm() ? SWARM : "")
+        .append("rm -f phase plan\ncode=0\n");
+    plan.starts()
+        .forEach(words -> text.append("docker " + ImportHost.line(words) + " || code=1\n"));
+    return text.append("exit $code\n").toString();
+  }
+
+  /// The command that runs the script.
+  String command() {
+    return "ssh -t %s %ssh %s/back"
+        .formatted(source, source.user().equals("root") ? "" : "sudo ", directory());
+  }
+
+  /// All commands that lead from a complete import back to Docker.
+  List<String> commands() {
+    return List.of(
+        plan.leavesSwarm()
+            ? "skein node rm --uninstall " + source.toString().substring("ssh://".length())
+            : "skein stack rm " + String.join(" ", plan.names()),
+        command());
+  }
+}

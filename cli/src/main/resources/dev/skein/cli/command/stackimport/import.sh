@@ -1,0 +1,288 @@
+# shellcheck shell=sh
+# What `skein stack import` runs as root, on Docker's machines and on the node. The first argument names one of the functions do_*.
+# The client reads the lines "skein> KEY VALUE". The last key is `done`. The client sets `name` and SKEIN_HOST.
+# shellcheck disable=SC2015,SC2016 # Any failure in a chain is to fail, and perl has variables of its own.
+set -u
+export LC_ALL=C PATH=/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/sbin:/usr/local/bin:/snap/bin SKEIN_NO_RESIDENT=1
+export DOCKER_HOST=unix:///var/run/docker.sock
+umask 077
+state=/var/lib/skein-import/${name:?}
+stall_seconds=600
+
+say() { printf 'skein> %s\n' "$*"; }
+has() { command -v "$1" >/dev/null; }
+
+fail() {
+  say error "$1"
+  exit 1
+}
+
+# must WHAT COMMAND...: leaves the command's output in `said`.
+must() {
+  what=$1
+  shift
+  said=$("$@" 2>&1 </dev/null) || fail "$what: $(printf %s "$said" | tail -n 3 | tr '\n' ' ')"
+}
+
+is_empty() { [ ! -e "$1" ] || { [ -d "$1" ] && [ -z "$(find "$1/" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name .importing -print -quit)" ]; }; }
+
+# store FILE TEXT: replaces a file of the state in one step.
+store() {
+  mkdir -p "$state" && printf %s "$2" >"$state/new" && sync "$state/new" && mv "$state/new" "$state/$1" && sync "$state" ||
+    fail "$state/$1 could not be written"
+}
+
+# ---- Looking
+
+do_facts() {
+  say boot "$(cat /proc/sys/kernel/random/boot_id)"
+  say hostname "$(uname -n)"
+  say architecture "$(uname -m)"
+  if has rsync; then say rsync yes; fi
+  if [ -S "${SKEIN_HOST#unix://}" ]; then
+    timeout 60 skein info --format 'skein> node {{.Swarm.NodeID}}
+skein> manager {{.Swarm.ControlAvailable}}' 2>/dev/null
+  fi
+  say phase "$(cat "$state/phase" 2>/dev/null)"
+  say plan "$(base64 -w0 "$state/plan" 2>/dev/null)"
+}
+
+# Keeps a second import of this name away until the client goes.
+do_lock() {
+  exec 9>"/run/skein-import-$name.lock"
+  flock -w 15 9 || fail "another import of $name is running"
+  say locked
+  cat >/dev/null
+}
+
+do_describe() {
+  if [ -d "$1" ]; then
+    say kind directory
+  elif [ -f "$1" ]; then
+    say kind file
+  else
+    return 0
+  fi
+  system=$(stat -f -c %T "$1")
+  case $system in
+    nfs* | cifs | smb* | ceph | fuse* | v9fs) say shared "$system" ;;
+    *)
+      say bytes "$(du -sD -B1 -- "$1" 2>/dev/null | cut -f1)"
+      say files "$(du -sD --inodes -- "$1" 2>/dev/null | cut -f1)"
+      ;;
+  esac
+}
+
+# secrets PID: names the files that Compose has copied into a container.
+do_secrets() {
+  say names "$(perl -e 'chroot "/proc/$ARGV[0]/root" and chdir "/run/secrets" and opendir D, "." and print join "/", grep -f, readdir D' "$1")"
+}
+
+# read ROOT FILE: a container's links are followed inside its own root.
+do_read() {
+  data=$(perl -e 'chroot $ARGV[0] and -f $ARGV[1] and open F, "<", $ARGV[1] and defined read F, $_, 1 << 20 or exit 1; print unpack "H*"' "$1" "$2") ||
+    fail "$2 can't be read"
+  say data "$data"
+}
+
+# ---- Docker's side
+
+do_rsync() {
+  export DEBIAN_FRONTEND=noninteractive
+  has apt-get || fail 'it lacks rsync: install that'
+  apt-get update -q >/dev/null 2>&1 </dev/null
+  must 'apt could not install rsync' apt-get install -qy --no-remove --no-install-recommends -o DPkg::Lock::Timeout=600 rsync
+}
+
+do_docker() { must "docker $*" docker "$@"; }
+
+# hold VOLUME IMAGE: Swarm deletes a task's anonymous volumes with the task, unless another container has them.
+do_hold() {
+  docker container inspect "skein-import-$1" >/dev/null 2>&1 ||
+    do_docker create --name "skein-import-$1" --network none --volume "$1:/skein-import" --entrypoint /none "$2"
+}
+
+# stopped SECONDS FILTER...: waits until no container runs that one of the filters finds.
+do_stopped() {
+  deadline=$(($(date +%s) + $1))
+  shift
+  for filter; do
+    while must 'docker ps' docker ps --filter "$filter" --format '{{.Names}}' && [ -n "$said" ]; do
+      [ "$(date +%s)" -lt $deadline ] || fail "the container $(echo "$said" | head -n 1) is still running"
+      sleep 0.1
+    done
+  done
+}
+
+do_store() { store "$1" "$2"; }
+
+# The plan may have secrets.
+do_finish() {
+  store phase 'done'
+  rm -f "$state/plan"
+}
+
+# Keeps the swarm's state, which leaving deletes. dockerd stands still during the copy, so that the copy is of one instant.
+do_leave() {
+  must 'docker info' docker info --format '{{.Swarm.LocalNodeState}} {{.DockerRootDir}}'
+  [ "${said%% *}" != inactive ] || return 0
+  swarm=${said#* }/swarm
+  pid=$(cat /var/run/docker.pid) && rm -rf "$state/swarm.new" || fail 'the process of dockerd is not in /var/run/docker.pid'
+  [ ! -e "$state/swarm" ] || mv "$state/swarm" "$state/swarm.$(date +%s)"
+  trap '' HUP PIPE INT TERM
+  kill -STOP "$pid"
+  timeout 60 cp -a "$swarm" "$state/swarm.new"
+  copied=$?
+  kill -CONT "$pid"
+  [ $copied = 0 ] && sync -f "$state" && mv "$state/swarm.new" "$state/swarm" && sync "$state" ||
+    fail "$swarm could not be copied to $state, so the machine stays in its swarm"
+  do_docker swarm leave --force
+}
+
+do_back() { must "sh $state/back" sh "$state/back"; }
+
+# ---- The node's side. A destination is a volume's name or a path.
+
+# Sets `data`, and `stage`, where the files collect so that no task sees half of them.
+locate() {
+  case $1 in
+    /*)
+      data=$1 stage=$1.importing
+      ! mountpoint -q "$1" || stage=$1/.importing
+      ;;
+    *)
+      data=$(skein volume inspect --format '{{.Mountpoint}}' "$1" 2>/dev/null) || data=
+      stage=${data%/*}/importing
+      ;;
+  esac
+}
+
+# Only a path that an import has filled may be set aside.
+mark_of() { echo "$state/filled-$(printf %s "$1" | sha256sum | cut -c1-16)"; }
+
+do_inspect() {
+  locate "$1"
+  is_empty "$data" || say full yes
+  [ ! -e "$(mark_of "$1")" ] || say imported yes
+  [ -z "$data" ] || say staged "$(du -s -B1 -- "$stage" 2>/dev/null | cut -f1)"
+  case $1 in /*) place=$1 ;; *) place=$(skein info --format '{{.DockerRootDir}}' 2>/dev/null) ;; esac
+  place=${place:-/var/lib}
+  while [ ! -e "$place" ]; do place=$(dirname "$place"); done
+  df -Pk "$place" | awk 'NR == 2 { print "skein> disk", $6; printf "skein> free %.0f\n", $4 * 1024 }'
+}
+
+# prepare DESTINATION ASIDE STACK: present files get the other name.
+do_prepare() {
+  locate "$1"
+  case $1 in
+    /*)
+      is_empty "$data" || must "$1 could not be set aside" mv -T "$1" "$2"
+      (umask 022 && mkdir -p "${1%/*}/")
+      ;;
+    *)
+      if ! is_empty "$data"; then
+        must "volume $2" skein volume create "$2"
+        must "volume $1 could not be set aside" mv -T "$data" "$(skein volume inspect --format '{{.Mountpoint}}' "$2")"
+      fi
+      must "volume $1" skein volume create --label "com.docker.stack.namespace=$3" "$1"
+      locate "$1"
+      ;;
+  esac
+  must "$stage" mkdir -p "$stage"
+  say data "$data"
+  say stage "$stage"
+}
+
+do_locate() {
+  locate "$1"
+  [ -n "$data" ] || fail "the volume $1 has been removed"
+  say data "$data"
+  say stage "$stage"
+}
+
+# place STAGE DATA KIND
+do_place() {
+  [ -d "$1" ] || return 0
+  must "$1 could not be written to its disk" sync -f "$1"
+  mkdir -p "$state" && : >"$(mark_of "$2")"
+  if [ "$3" = file ]; then
+    [ ! -e "$1/file" ] || { { [ ! -d "$2" ] || must "$2" rmdir "$2"; } && must "$2" mv -nT "$1/file" "$2"; }
+    must "$2 has appeared during the import" rmdir "$1"
+  elif [ "$1" = "$2/.importing" ]; then
+    rmdir "$1/lost+found" 2>/dev/null
+    must "$2" find "$1" -mindepth 1 -maxdepth 1 -exec mv -n -t "$2" {} +
+    chown --reference="$1" "$2" && chmod --reference="$1" "$2" && must "$2 has got other files during the import" rmdir "$1"
+  else
+    must "$2 has got other files during the import" mv -T "$1" "$2"
+  fi
+  sync -f "$2"
+}
+
+# load IMAGE_ID NAME: from this machine's Docker.
+do_load() {
+  loaded=$({ docker save "$1" | skein image load --quiet; } 2>&1) || fail "the image $2 could not be copied: $(echo "$loaded" | tail -n 1)"
+  must "the image $2" skein image tag "$(echo "$loaded" | sed -n 's/^Loaded image[ ID]*: //p' | head -n 1)" "$2"
+}
+
+# ---- Copying
+
+# send PATH SINCE: talks to `receive` on standard input and output. It first names the files that have changed since that time,
+# because a change can keep a file's size and mtime. The sync makes the next write to a mapped page change the ctime.
+send() {
+  sync -f "$1"
+  exec 3<&0 4>&1
+  if [ -d "$1" ]; then
+    set -- "$1/" '' "$2"
+    list=$(cd "$1" && find . -type f -newerct "@$3" -print0 2>/dev/null | base64 -w0)
+  else
+    set -- "$(readlink -f "$1")" file
+    list=$(printf 'file\0' | base64)
+  fi
+  printf '%s\n%s' ${#list} "$list"
+  rsync -aHAXS --numeric-ids --inplace --no-whole-file --delete --modify-window=-1 --timeout=$stall_seconds --blocking-io \
+    --info=progress2 -e 'sh -c "exec 6<&0; cat <&6 >&4 3<&- & exec cat <&3 4>&-"' -- "$1" "node::stage/$2" >&5 </dev/null
+}
+
+# receive STAGE: writes only inside that directory. rsync would write through a hard link that the source no longer has.
+receive() {
+  read -r length && head -c "$length" | base64 -d |
+    perl -0 -e 'chroot $ARGV[0] and chdir "/" or die "$ARGV[0]: $!\n";
+      while (<STDIN>) { chomp; next unless lstat and -f _; (lstat _)[3] > 1 ? unlink : utime 1, 1, $_ }' "$1" || return
+  printf '%s\n' 'log file = /dev/null' 'reverse lookup = no' '[stage]' 'path = /proc/self/fd/7' 'uid = 0' 'gid = 0' 'use chroot = yes' 'numeric ids = yes' \
+    'munge symlinks = no' 'read only = no' 'write only = yes' "timeout = $stall_seconds" >"$state/rsync.conf"
+  rsync --server --daemon --config="$state/rsync.conf" . 7<"$1"
+}
+
+# raw COMMAND...: after the client's next line, standard input and output are the command's. `errors` tells why it has failed.
+raw() {
+  mkdir -p "$state"
+  say now "$(date +%s)"
+  say ready
+  read -r _ && "$@" 2>"$state/errors" 5>/dev/null
+  exit
+}
+
+do_errors() { say errors "$(head -n 3 "$state/errors" | tr '\n' ' ')"; }
+do_send() { raw send "$@"; }
+do_receive() { raw receive "$@"; }
+do_save() { raw docker save "$1"; }
+
+do_pack() {
+  path=$(readlink -f "$1")
+  if [ -d "$path" ]; then raw tar -cf - -C "$path" .; else raw tar -cf - -C "${path%/*}/" --transform 's|.*|file|' -- "${path##*/}"; fi
+}
+
+# copy PATH SINCE STAGE: both ends on this machine.
+do_copy() {
+  mkdir -p "$state" && rm -f "$state/pipe" "$state/code" && mkfifo "$state/pipe" || fail "$state can't be written"
+  say now "$(date +%s)"
+  # shellcheck disable=SC2094 # It is a named pipe.
+  { { (send "$1" "$2") <"$state/pipe"; echo $? >"$state/code"; } | receive "$3" >"$state/pipe"; } 5>&1 2>"$state/errors" |
+    perl -015 -ne '$| = 1; /^\s*([\d,]+) / and print "skein> copied ", $1 =~ tr/,//dr, "\n"'
+  say code "$(cat "$state/code")"
+}
+
+verb=$1
+shift
+"do_$verb" "$@"
+say 'done'

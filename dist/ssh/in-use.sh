@@ -1,0 +1,166 @@
+# shellcheck shell=sh disable=SC2016 # The machines expand their scripts.
+# Moves into a server that has Docker, a Swarm, data and ufw, as docs/start/from-swarm.md says, and leaves it again.
+old=ssh://root@10.213.0.5
+
+page() { curl -sf -m 5 --noproxy '*' "http://10.213.0.$1"; }
+shows() { [ "$(page "$1")" = "$2" ]; }
+docker_runs() { [ "$(on 5 "docker ps -q --filter name=$1" | wc -l)" = "$2" ]; }
+has_rows() { [ "$(on 5 'wc -l </srv/shop/log/acknowledged')" -ge "$1" ]; }
+
+step 'a server with Docker, a Swarm and ufw, and a new one'
+docker_server 5
+server 1
+on 5 'ufw allow 22/tcp; ufw --force enable' >/dev/null
+on 5 'mkdir -p /srv/shop/log /srv/wiki /srv/pages /srv/blog; cat >/srv/shop/compose.yaml' <<'COMPOSE'
+services:
+  db:
+    image: postgres:17
+    user: postgres
+    restart: always
+    volumes: [db:/data]
+    ports: ["5433:5432"]
+    healthcheck: {test: [CMD, pg_isready], interval: 1s}
+  writer:
+    image: postgres:17
+    init: true
+    restart: unless-stopped
+    stop_signal: SIGTERM
+    command: [sh, /write.sh]
+    environment: {PGHOST: db, NOTE: "${NOTE} costs $$5"}
+    secrets: [token]
+    volumes: [./log:/log, ./write.sh:/write.sh:ro]
+    depends_on: {db: {condition: service_healthy}}
+volumes: {db: {}}
+secrets: {token: {file: ./token}}
+COMPOSE
+on 5 'cat >/srv/shop/write.sh' <<'SCRIPT'
+psql -qc 'create table if not exists orders (id serial)'
+while sleep 0.1; do psql -Atqc 'insert into orders default values returning id' >>/log/acknowledged; done
+SCRIPT
+on 5 'cat >/srv/wiki/compose.yaml' <<'COMPOSE'
+services:
+  web:
+    image: postgres:17
+    command: [httpd, -f, -h, /www]
+    stop_signal: SIGKILL
+    restart: always
+    ports: ["8070:80"]
+    volumes: [/srv/pages:/www, /www/uploads]
+COMPOSE
+on 5 'cat >/srv/blog/stack.yaml' <<'COMPOSE'
+version: "3.8"
+services:
+  web:
+    image: postgres:17
+    command: [sh, -c, "cat /run/secrets/key /title /posts/* /drafts/* >/tmp/index.html; exec httpd -f -h /tmp"]
+    stop_signal: SIGKILL
+    ports: [{target: 80, published: 8080, mode: host}]
+    secrets: [key]
+    configs: [title]
+    volumes: [posts:/posts, /drafts]
+    deploy: {placement: {constraints: [node.role == manager]}}
+volumes: {posts: {}}
+secrets: {key: {external: true}}
+configs: {title: {file: ./title}}
+COMPOSE
+on 5 'docker run -d --name bystander -p 8090:80 --stop-signal SIGKILL postgres:17 httpd -f -h /etc
+  cd /srv/shop; echo s3cret-token >token; NOTE="it'\''s" docker compose --progress quiet up -d
+  cd /srv/wiki; echo home >/srv/pages/index.html; docker compose --progress quiet up -d
+  docker compose exec -T web sh -c "echo picture >/www/uploads/a; ln /www/uploads/a /www/uploads/b; chown 33 /www/uploads/a"
+  docker swarm init --advertise-addr 10.213.0.5; printf s3cret-key | docker secret create key -
+  cd /srv/blog; printf +title >title; docker stack deploy -c stack.yaml blog' >/dev/null 2>&1 || fail 'Docker has refused a project'
+await docker_runs blog_web 1
+on 5 'docker exec $(docker ps -q --filter name=blog_web) sh -c "printf +post >/posts/1; printf +draft >/drafts/1"'
+await has_rows 20
+works skein cluster create new root@10.213.0.1
+
+step 'refusals change nothing'
+refused skein node add root@10.213.0.5
+says Swarm 'skein stack import'
+refused skein stack import --from $old shpo
+says 'has no Compose project or Swarm stack shpo. It has: blog, shop, wiki.'
+refused skein stack import --force --from $old shop
+says 'lacks the secret shop_token' 'Nothing was changed.'
+refused skein stack import --force --from $old --create-cluster prod shop
+says 'leaving the swarm would also end the stack blog'
+refused skein stack import --from $old wiki
+says 'Copy /srv/pages' 'Copy anonymous volume /www/uploads of web' 'Nothing was changed.'
+on 5 '! ls -d /usr/lib/skein /var/lib/skein-import 2>/dev/null' || fail 'a refusal has changed the server'
+
+step 'to another machine: a failed deployment starts the source again'
+echo 'services: {web: {command: [sh, -c, "echo attempt >/www/attempt; exit 1"]}}' >wiki-imported/compose.override.yaml
+refused skein stack import --force --timeout 8s --from $old wiki
+says 'The source was started again.'
+await shows 5:8070 home
+on 5 'docker inspect wiki-web-1 --format "{{.HostConfig.RestartPolicy.Name}}" | grep -qx always' || fail 'the restart policy is lost'
+rm wiki-imported/compose.override.yaml
+
+step 'to another machine: an interruption while the source is stopped'
+: >said
+skein stack import --force --from $old wiki >said 2>&1 </dev/null &
+client=$!
+timeout 300 sh -c "until grep -q 'Copying the rest' said || ! kill -0 $client; do sleep 0.02; done"
+kill -KILL $client
+wait $client || true
+cat said
+docker_runs wiki 0 || fail 'the source runs'
+works skein stack import --force --from $old wiki
+says 'Going on with the interrupted import' 'wiki now runs in the cluster'
+await shows 1:8070 home
+[ "$(skein exec wiki_web stat -c '%u %h %s' /www/uploads/b)" = '33 2 8' ] || fail 'the anonymous volume has not arrived'
+on 1 'cat /srv/pages.before-*/attempt && ! test -e /srv/pages/attempt' || fail 'what the failed attempt wrote is lost'
+
+step 'in place: the Swarm stack, with its secret'
+works skein stack import --force --with-secrets --from $old --create-cluster prod blog
+says 'Leave the swarm' 'blog now runs in the cluster'
+! grep s3cret said blog-imported/compose.yaml || fail 'it has shown a secret'
+on 5 '! grep -rs s3cret /var/lib/skein-import/blog/plan' || fail 'the plan was left behind'
+await shows 5:8080 s3cret-key+title+post+draft
+page 5:8090/passwd >/dev/null || fail "Docker's other container does not serve"
+
+step "a deployment beside Docker's volume names the import"
+mkdir own
+sed '/writer:/,$d' <"$work/n5/srv/shop/compose.yaml" >own/compose.yaml
+echo 'volumes: {db: {}}' >>own/compose.yaml
+refused skein stack deploy --strict -c own/compose.yaml shop
+says 'volume shop_db starts empty' 'skein stack import'
+
+step 'in place: the Compose project, under writes'
+works skein stack import --force --with-secrets --from $old shop
+last=$(on 5 'tail -n 1 /srv/shop/log/acknowledged')
+found=$(skein exec shop_db psql -Atc "select count(*) from orders where id <= $last")
+[ "$found" = "$last" ] || fail "the cluster has $found of $last rows"
+skein exec shop_writer grep -qx "$last" /log/acknowledged || fail 'the relative bind lacks its last line'
+[ "$(skein exec shop_writer sh -c 'echo "$NOTE"; cat /run/secrets/token' | paste -sd' ')" = 'it'\''s costs $5 s3cret-token' ] ||
+  fail 'a variable or the secret has changed'
+on 5 'systemctl restart docker; docker start bystander' >/dev/null
+docker_runs shop 0 || fail 'the source has come back with Docker'
+refused skein stack import --force --from $old shop
+says 'was imported from n5 already'
+
+step "the project's own file finds the imported data"
+cp "$work"/n5/srv/shop/compose.yaml "$work"/n5/srv/shop/write.sh "$work"/n5/srv/shop/token own
+sed -i "s/postgres:17/$(grep -om1 'postgres:17-[0-9a-f]*' shop-imported/compose.yaml)/" own/compose.yaml
+works env NOTE=new skein stack deploy --strict -c own/compose.yaml shop
+skein exec shop_writer grep -qx "$last" /log/acknowledged || fail 'the own file has lost the relative bind'
+
+step "ufw's explicit refusal holds"
+database() { perl -MIO::Socket::INET -e 'exit !IO::Socket::INET->new(PeerAddr => "10.213.0.5:5433", Timeout => 2)'; }
+closed() { ! database; }
+await database
+on 5 'ufw route deny 5433' >/dev/null
+await closed
+on 5 'ufw route delete deny 5433' >/dev/null
+
+step 'Skein leaves, and the sources start again'
+refused on 5 'sh /var/lib/skein-import/blog/back'
+says 'Skein still has the ports of the swarm'
+works skein node rm --uninstall --force root@10.213.0.5
+on 5 '! command -v skein && ! nft list ruleset | grep -i skein && ! ip -br link | grep ^sk' || fail 'Skein has left something behind'
+page 5:8090/passwd >/dev/null || fail "Docker's other container has suffered"
+works on 5 'for each in shop blog wiki; do sh /var/lib/skein-import/$each/back; done'
+await shows 5:8080 s3cret-key+title+post+draft
+await shows 5:8070 home
+await page 5:8090/passwd
+await has_rows $((last + 5))
+[ "$(on 5 "docker exec shop-db-1 psql -Atc 'select count(*) from orders where id <= $last'")" = "$last" ] || fail 'the source has lost rows'

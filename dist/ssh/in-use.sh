@@ -85,7 +85,7 @@ refused skein stack import --force --from $old --create-cluster prod shop
 says 'leaving the swarm would also end the stack blog'
 refused skein stack import --from $old wiki
 says 'Copy /srv/pages' 'Copy anonymous volume /www/uploads of web' 'Nothing was changed.'
-on 5 '! ls -d /usr/lib/skein /var/lib/skein-import 2>/dev/null' || fail 'a refusal has changed the server'
+on 5 '[ ! -e /usr/lib/skein ] && [ ! -e /var/lib/skein-import ]' || fail 'a refusal has changed the server'
 
 step 'to another machine: a failed deployment starts the source again'
 echo 'services: {web: {command: [sh, -c, "echo attempt >/www/attempt; exit 1"]}}' >wiki-imported/compose.override.yaml
@@ -122,7 +122,7 @@ step "a deployment beside Docker's volume names the import"
 mkdir own
 sed '/writer:/,$d' <"$work/n5/srv/shop/compose.yaml" >own/compose.yaml
 echo 'volumes: {db: {}}' >>own/compose.yaml
-refused skein stack deploy --strict -c own/compose.yaml shop
+refused skein stack deploy --strict --pull never -c own/compose.yaml shop
 says 'volume shop_db starts empty' 'skein stack import'
 
 step 'in place: the Compose project, under writes'

@@ -54,8 +54,8 @@ public final class LogFrames {
     if (stream < 0 || stream > NOTICE || length < 0 || length > FRAME_BYTES_MAX) {
       throw new IOException("the log is malformed: stream " + stream + ", length " + length);
     }
-    byte[] payload = in.readNBytes(length);
-    if (payload.length < length) {
+    byte[] payload = new byte[length];
+    if (in.readNBytes(payload, 0, length) < length) {
       throw new EOFException("the log ended in the middle of a line");
     }
     return new Frame(stream == 0 ? STDOUT : stream, payload);

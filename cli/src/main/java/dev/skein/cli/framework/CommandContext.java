@@ -89,10 +89,10 @@ public final class CommandContext {
         "root".equals(System.getProperty("user.name")));
   }
 
-  /// Returns a context for the same daemon that has no terminal, and prints all to one stream.
-  public CommandContext printingTo(PrintStream stream) {
+  /// Returns a context for the same daemon with these streams, in which no command asks the user.
+  public CommandContext unattended(PrintStream output, PrintStream errors) {
     var other =
-        new CommandContext(stream, stream, environment, wall, nanoTime, interrupts, false, root);
+        new CommandContext(output, errors, environment, wall, nanoTime, interrupts, false, root);
     other.connectTo(host, tlsCa, tlsCert, tlsKey);
     other.useContext(contextName);
     return other;

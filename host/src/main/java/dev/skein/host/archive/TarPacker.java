@@ -23,12 +23,13 @@ public final class TarPacker {
   private static final int DEPTH_MAX = 128;
 
   private static final int PERMISSIONS = 07777;
-  private static final int BUFFER_BYTES = 64 << 10;
+  private static final int BUFFER_BYTES = 256 << 10;
 
   /// The kernel's file systems, whose content is no part of a copy of the whole root.
   private static final Set<String> KERNEL = Set.of("proc", "sys", "dev");
 
   private final TarArchiveOutputStream tar;
+  private final byte[] part = new byte[BUFFER_BYTES];
   private final Object rootKey;
   private final Set<String> omitted;
 
@@ -145,12 +146,12 @@ public final class TarPacker {
   private void copy(PathHandle file, TarArchiveEntry entry) throws IOException {
     try (var content = Files.newInputStream(file.path())) {
       for (var left = entry.getSize(); left > 0; ) {
-        var part = content.readNBytes((int) Math.min(left, BUFFER_BYTES));
-        if (part.length == 0) {
+        var count = content.readNBytes(part, 0, (int) Math.min(left, BUFFER_BYTES));
+        if (count == 0) {
           throw new IOException(entry.getName() + " shrank while it was copied");
         }
-        tar.write(part);
-        left -= part.length;
+        tar.write(part, 0, count);
+        left -= count;
       }
     }
   }

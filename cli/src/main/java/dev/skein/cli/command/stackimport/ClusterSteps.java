@@ -21,6 +21,7 @@ import dev.skein.cli.image.UserCache;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.StackList;
 import dev.skein.proto.v1.StackStatus;
 import dev.skein.proto.v1.StoredImageList;
@@ -92,18 +93,14 @@ record ClusterSteps(
     context.announce("Creating the cluster " + plan.cluster());
     var machine = node.address().toString();
     quietly(ClusterCommands.group(), "create", List.of(plan.cluster(), machine));
-    useCreatedCluster();
+    context.connectTo(null, null, null, null);
+    context.useContext(plan.cluster());
     node.refresh();
     try (var client = context.client()) {
       for (var image : plan.images()) {
         new ImageTransfers(context, client, true).tag(image.name(), ImageName.parse(image.name()));
       }
     }
-  }
-
-  private void useCreatedCluster() {
-    context.connectTo(null, null, null, null);
-    context.useContext(plan.cluster());
   }
 
   void createObjects() throws IOException {
@@ -139,7 +136,7 @@ record ClusterSteps(
     var said = new ByteArrayOutputStream();
     var code = ExitCode.FAILURE;
     try (var stream = new PrintStream(said, true, UTF_8)) {
-      code = Subcommand.run(context.printingTo(stream), group, name, words);
+      code = Subcommand.run(context.unattended(stream, stream), group, name, words);
     } finally {
       if (code != ExitCode.SUCCESS) {
         context.err().print(said.toString(UTF_8));
@@ -154,7 +151,8 @@ record ClusterSteps(
   boolean deploy(ProjectFolder folder, String timeout) throws IOException {
     var words = new ArrayList<>(List.of("--timeout", timeout));
     words.addAll(folder.arguments());
-    var code = Subcommand.run(context, stacks, "deploy", words);
+    var code =
+        Subcommand.run(context.unattended(context.out(), context.err()), stacks, "deploy", words);
     var name = folder.stack().name();
     try (var client = context.client()) {
       var state =
@@ -189,14 +187,37 @@ record ClusterSteps(
 
   /// Removes the stacks, and the cluster if the import has created it. The volumes stay.
   void undo() throws IOException {
-    if (!plan.cluster().isEmpty()) {
-      node.refresh();
-      if (!context.contexts().exists(plan.cluster()) && node.fact("node").isEmpty()) {
-        return;
-      }
+    if (plan.cluster().isEmpty()) {
+      removeStacks();
+      return;
+    }
+    node.refresh();
+    if (!node.fact("node").isEmpty()) {
       context.useContext(null);
       context.connectTo(node.address().toString(), null, null, null);
+      requireOnlyImported();
+      removeStacks();
+      quietly(SwarmCommands.group(), "leave", List.of("--force"));
     }
+    if (context.contexts().exists(plan.cluster())) {
+      context.contexts().remove(plan.cluster());
+    }
+  }
+
+  /// The user may have begun to use the cluster after an interruption.
+  private void requireOnlyImported() throws IOException {
+    try (var client = context.client()) {
+      var hasOthers =
+          client.list("/services", Service.getDefaultInstance()).stream()
+              .map(it -> it.getSpec().getLabelsOrDefault(ConvertedStack.STACK_LABEL, ""))
+              .anyMatch(stack -> !plan.names().contains(stack));
+      if (hasOthers || client.list("/nodes").size() > 1) {
+        throw new FailureException("the new cluster has other services or nodes, so it stays");
+      }
+    }
+  }
+
+  private void removeStacks() throws IOException {
     var present = new ArrayList<String>();
     try (var client = context.client()) {
       client
@@ -207,12 +228,6 @@ record ClusterSteps(
     present.retainAll(plan.names());
     if (!present.isEmpty()) {
       quietly(stacks, "rm", present);
-    }
-    if (!plan.cluster().isEmpty()) {
-      quietly(SwarmCommands.group(), "leave", List.of("--force"));
-      if (context.contexts().exists(plan.cluster())) {
-        context.contexts().remove(plan.cluster());
-      }
     }
   }
 }

@@ -119,6 +119,7 @@ final class ComposeContainers {
     var secrets = secrets(first, service);
     for (var slot = 1; slot <= all.size(); slot++) {
       var container = all.get(slot - 1);
+      stack.runs |= runs(container);
       stack.containers.add(Json.text(container, "Id"));
       for (var entry : Json.array(container, "Mounts")) {
         var mount = Mount.of(key, slot, hostKey, entry.getAsJsonObject());

@@ -156,12 +156,13 @@ final class ImportRun {
       context.printError(
           "The import has failed: "
               + (e instanceof IOException io ? FailureMessages.message(io) : e.getMessage()));
+      context.err().flush();
       return undo();
     }
     var seconds = Duration.ofNanos(context.nanoTime() - began).toMillis() / 1000.0;
     var _ = source.ask("finish");
     context.println(
-        "%s now runs in the cluster, after a pause of %.1f s.".formatted(names, seconds));
+        "%s now runs in the cluster. The switch took %.1f s.".formatted(names, seconds));
     folders()
         .forEach(it -> context.println("The project's file is in %s.".formatted(it.directory())));
     context.println(

@@ -26,6 +26,9 @@ final class SourceStack {
   /// The ids of its containers.
   final List<String> containers = new ArrayList<>();
 
+  /// The paths of its containers' secrets and configs.
+  final List<String> givenFiles = new ArrayList<>();
+
   /// What the user should know, and what prevents the import.
   final List<String> notes = new ArrayList<>();
 
@@ -34,6 +37,7 @@ final class SourceStack {
   /// The directory of a Compose project on Docker's machine, or "".
   String directory = "";
 
+  boolean runs;
   YamlMapping file = new YamlMapping();
 
   /// A volume or a path that one container has.

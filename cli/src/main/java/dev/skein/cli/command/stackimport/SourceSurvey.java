@@ -32,7 +32,7 @@ final class SourceSurvey implements DataLayout.Machines {
 
   /// What a container writes here is not worth a warning.
   private static final String SCRATCH =
-      "/(tmp|run|dev|var/(tmp|run|log|cache|lock)|root/\\.\\w+)(/.*)?|.*/(__pycache__|\\.cache)(/.*)?|.*\\.pid";
+      "/((usr/)?sbin/docker-init|tmp|run|dev|var/(tmp|run|log|cache|lock)|root/\\.\\w+)(/.*)?|.*/(__pycache__|\\.cache)(/.*)?|.*\\.pid";
 
   /// What the user should read before agreeing.
   final Set<String> notes = new LinkedHashSet<>();
@@ -59,6 +59,12 @@ final class SourceSurvey implements DataLayout.Machines {
       for (var name : names) {
         var stack = read(docker, info, name);
         stacks.add(stack);
+        if (!stack.runs) {
+          refusals.add(
+              name
+                  + ": none of its containers runs: start it, so that the import sees what it"
+                  + " needs");
+        }
         copies.addAll(DataLayout.of(stack, this));
         stack.notes.forEach(note -> notes.add(name + ": " + note));
         stack.refusals.forEach(refusal -> refusals.add(name + ": " + refusal));
@@ -82,7 +88,7 @@ final class SourceSurvey implements DataLayout.Machines {
               leaves,
               node.name(),
               cluster);
-      checkContainers(plan, all(stacks, it -> it.containers));
+      checkContainers(plan, all(stacks, it -> it.containers), all(stacks, it -> it.givenFiles));
       return plan;
     }
   }
@@ -218,14 +224,15 @@ final class SourceSurvey implements DataLayout.Machines {
   }
 
   /// Names the other containers that have the data, and the files that no mount covers.
-  private void checkContainers(ImportPlan plan, List<String> own) throws IOException {
+  private void checkContainers(ImportPlan plan, List<String> own, List<String> givenFiles)
+      throws IOException {
     var keys = new TreeSet<String>();
     plan.stops().forEach(order -> keys.add(order.host()));
     for (var key : keys) {
       try (var docker = hosts.get(key).docker()) {
         for (var container : docker.list("/containers/json")) {
           if (own.contains(Json.text(container, "Id"))) {
-            noteOwnFiles(docker, container);
+            noteOwnFiles(docker, container, givenFiles);
           } else if (!plan.names().contains(label(container, "Labels", STACK_LABEL))) {
             plan.copies().stream()
                 .filter(copy -> copy.host().equals(key))
@@ -255,7 +262,8 @@ final class SourceSurvey implements DataLayout.Machines {
     }
   }
 
-  private void noteOwnFiles(EngineClient docker, JsonElement container) throws IOException {
+  private void noteOwnFiles(EngineClient docker, JsonElement container, List<String> givenFiles)
+      throws IOException {
     var paths = new TreeSet<String>();
     docker.each(
         "/containers/" + Json.text(container, "Id") + "/changes",
@@ -267,7 +275,9 @@ final class SourceSurvey implements DataLayout.Machines {
     var files =
         paths.stream()
             .filter(path -> paths.subSet(path + "/", path + "0").isEmpty())
-            .filter(path -> !path.matches(SCRATCH) && !mounts.contains(path))
+            .filter(
+                path ->
+                    !path.matches(SCRATCH) && !mounts.contains(path) && !givenFiles.contains(path))
             .toList();
     if (!files.isEmpty()) {
       notes.add(

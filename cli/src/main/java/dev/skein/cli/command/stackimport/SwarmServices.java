@@ -96,6 +96,11 @@ final class SwarmServices {
       withoutTask(key, service, tasks);
     }
     dropConstraints(key);
+    for (var kind : List.of("Secrets", "Configs")) {
+      for (var file : Json.array(service, "Spec.TaskTemplate.ContainerSpec." + kind)) {
+        stack.givenFiles.add(Json.text(file, "File.Name").replaceFirst("^/?", "/"));
+      }
+    }
     var first = manager.address().toString();
     var replicas = Json.at(service, "Spec.Mode.Replicated.Replicas");
     stack.starts.addAll(later);
@@ -131,6 +136,7 @@ final class SwarmServices {
               "/containers/" + Json.text(task, "Status.ContainerStatus.ContainerID") + "/json");
     }
     stack.containers.add(Json.text(container, "Id"));
+    stack.runs = true;
     var image = Json.text(container, "Image");
     if (slot == 1) {
       stack
@@ -269,6 +275,8 @@ final class SwarmServices {
     placement.remove("constraints");
     if (!kept.isEmpty()) {
       placement.add("constraints", kept);
+    } else if (placement.isEmpty()) {
+      Json.object(stack.entry("services", key).json(), "deploy").remove("placement");
     }
   }
 

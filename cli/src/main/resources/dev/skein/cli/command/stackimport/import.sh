@@ -7,6 +7,7 @@ export LC_ALL=C PATH=/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/sbin:/usr/local/bi
 export DOCKER_HOST=unix:///var/run/docker.sock
 umask 077
 state=/var/lib/skein-import/${name:?}
+scratch=/run/skein-import-$name
 stall_seconds=600
 
 say() { printf 'skein> %s\n' "$*"; }
@@ -49,10 +50,11 @@ skein> manager {{.Swarm.ControlAvailable}}' 2>/dev/null
 
 # Keeps a second import of this name away until the client goes.
 do_lock() {
-  exec 9>"/run/skein-import-$name.lock"
+  exec 9>"$scratch.lock"
   flock -w 15 9 || fail "another import of $name is running"
   say locked
   cat >/dev/null
+  rm -f "$scratch.errors" "$scratch.pipe" "$scratch.code" "$scratch.rsync.conf"
 }
 
 do_describe() {
@@ -249,20 +251,19 @@ receive() {
     perl -0 -e 'chroot $ARGV[0] and chdir "/" or die "$ARGV[0]: $!\n";
       while (<STDIN>) { chomp; next unless lstat and -f _; (lstat _)[3] > 1 ? unlink : utime 1, 1, $_ }' "$1" || return
   printf '%s\n' 'log file = /dev/null' 'reverse lookup = no' '[stage]' 'path = /proc/self/fd/7' 'uid = 0' 'gid = 0' 'use chroot = yes' 'numeric ids = yes' \
-    'munge symlinks = no' 'read only = no' 'write only = yes' "timeout = $stall_seconds" >"$state/rsync.conf"
-  rsync --server --daemon --config="$state/rsync.conf" . 7<"$1"
+    'munge symlinks = no' 'read only = no' 'write only = yes' "timeout = $stall_seconds" >"$scratch.rsync.conf"
+  rsync --server --daemon --config="$scratch.rsync.conf" . 7<"$1"
 }
 
 # raw COMMAND...: after the client's next line, standard input and output are the command's. `errors` tells why it has failed.
 raw() {
-  mkdir -p "$state"
   say now "$(date +%s)"
   say ready
-  read -r _ && "$@" 2>"$state/errors" 5>/dev/null
+  read -r _ && "$@" 2>"$scratch.errors" 5>/dev/null
   exit
 }
 
-do_errors() { say errors "$(head -n 3 "$state/errors" | tr '\n' ' ')"; }
+do_errors() { say errors "$(head -n 3 "$scratch.errors" | tr '\n' ' ')"; }
 do_send() { raw send "$@"; }
 do_receive() { raw receive "$@"; }
 do_save() { raw docker save "$1"; }
@@ -274,12 +275,12 @@ do_pack() {
 
 # copy PATH SINCE STAGE: both ends on this machine.
 do_copy() {
-  mkdir -p "$state" && rm -f "$state/pipe" "$state/code" && mkfifo "$state/pipe" || fail "$state can't be written"
+  rm -f "$scratch.pipe" "$scratch.code" && mkfifo "$scratch.pipe" || fail "$scratch.pipe could not be made"
   say now "$(date +%s)"
   # shellcheck disable=SC2094 # It is a named pipe.
-  { { (send "$1" "$2") <"$state/pipe"; echo $? >"$state/code"; } | receive "$3" >"$state/pipe"; } 5>&1 2>"$state/errors" |
+  { { (send "$1" "$2") <"$scratch.pipe"; echo $? >"$scratch.code"; } | receive "$3" >"$scratch.pipe"; } 5>&1 2>"$scratch.errors" |
     perl -015 -ne '$| = 1; /^\s*([\d,]+) / and print "skein> copied ", $1 =~ tr/,//dr, "\n"'
-  say code "$(cat "$state/code")"
+  say code "$(cat "$scratch.code")"
 }
 
 verb=$1

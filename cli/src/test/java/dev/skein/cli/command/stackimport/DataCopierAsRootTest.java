@@ -45,6 +45,9 @@ class DataCopierAsRootTest {
 
   @AfterEach
   void removeState() throws IOException {
+    for (var end : List.of("errors", "pipe", "code", "rsync.conf")) {
+      Files.deleteIfExists(Path.of("/run/skein-import-" + top.getFileName() + "." + end));
+    }
     if (Files.exists(STATES.resolve(top.getFileName()))) {
       FileTree.delete(STATES.resolve(top.getFileName()));
       var _ = STATES.toFile().delete();

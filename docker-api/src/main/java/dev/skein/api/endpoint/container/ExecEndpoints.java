@@ -130,7 +130,10 @@ public final class ExecEndpoints {
     var copy = control.call(ExecGrpc::newBlockingV2Stub).locate(request.body());
     var streams = ExecConfig.newBuilder().setAttachStdin(copy.getInward()).setAttachStdout(true);
     var run = run(copy.getTask(), streams.build()).setCopy(copy).build();
-    var id = created(new ExecStream(ExecGrpc.newBlockingV2Stub(leader), run, true, true)).getId();
+    // The way through the leader would encrypt and decrypt each byte on this very node.
+    var isHere = ADMIN.isGranted() && copy.getNode().equals(node.info().getNodeId());
+    var stub = ExecGrpc.newBlockingV2Stub(isHere ? node.requireLocal() : leader);
+    var id = created(new ExecStream(stub, run, true, true)).getId();
     return CreatedCopy.newBuilder().setId(id).setNodeName(copy.getNodeName()).build();
   }
 

@@ -1,7 +1,6 @@
 package dev.skein.api.endpoint.container;
 
 import com.google.protobuf.ByteString;
-import dev.skein.api.backend.ByteStreams;
 import dev.skein.api.endpoint.log.LogStream;
 import dev.skein.api.http.ApiException;
 import dev.skein.api.http.ApiVersion;
@@ -42,8 +41,8 @@ final class ExecStream {
   /// How long a resize waits for a command that is being started.
   private static final int LAUNCH_SECONDS = 10;
 
-  /// The size of an upload's parts, each of which waits for the node's response. This size is fast,
-  /// and still too small to delay the heartbeats on the same connection.
+  /// The least size of an upload's parts, each of which waits for the node's response. This size is
+  /// fast, and still too small to delay the heartbeats on the same connection.
   private static final int COPY_PART_BYTES = 256 << 10;
 
   private final ExecBlockingV2Stub stub;
@@ -54,7 +53,7 @@ final class ExecStream {
   private final CountDownLatch launched = new CountDownLatch(1);
   private volatile @Nullable Integer exitCode;
 
-  /// @param relayed whether it goes through the leader
+  /// @param relayed whether it may go through the leader, and so ends with its client
   /// @param framesTerminal whether a terminal's output has frames too, unlike in Docker's API
   ExecStream(ExecBlockingV2Stub stub, ExecRun run, boolean relayed, boolean framesTerminal) {
     this.stub = stub;
@@ -177,11 +176,9 @@ final class ExecStream {
   }
 
   private void carryInput(Response.Source source, BlockingClientCall<?, ExecOutput> call) {
-    var joined = ByteStreams.of(source);
     try {
       for (var more = run.getConfig().getAttachStdin(); more; ) {
-        var bytes =
-            run.hasCopy() ? ByteString.copyFrom(joined.readNBytes(COPY_PART_BYTES)) : source.read();
+        var bytes = run.hasCopy() ? part(source) : source.read();
         stub.send(ExecInput.newBuilder().setId(run.getId()).setStdin(bytes).build());
         more = !bytes.isEmpty();
       }
@@ -191,9 +188,21 @@ final class ExecStream {
         call.cancel(
             "the command's input broke off: " + ErrorResponses.message(e.getStatus()), null);
       }
-    } catch (InterruptedException | IOException over) {
+    } catch (InterruptedException over) {
       // The output tells how the command ended.
     }
+  }
+
+  private static ByteString part(Response.Source source) throws InterruptedException {
+    var part = ByteString.EMPTY;
+    while (part.size() < COPY_PART_BYTES) {
+      var more = source.read();
+      if (more.isEmpty()) {
+        break;
+      }
+      part = part.concat(more);
+    }
+    return part;
   }
 
   private int carryOutput(BlockingClientCall<?, ExecOutput> call, Response.Sink sink)

@@ -1,6 +1,7 @@
 package dev.skein.overlay;
 
 import dev.skein.common.net.NumericAddress;
+import dev.skein.host.net.DamageWatch;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Threads;
 import dev.skein.model.network.Lans;
@@ -13,10 +14,15 @@ import dev.skein.overlay.wiring.NetworkDoctor;
 import dev.skein.overlay.wiring.NetworkErrors;
 import dev.skein.overlay.wiring.NetworkSandbox;
 import dev.skein.overlay.wiring.NodeNetworkFabric;
+import dev.skein.overlay.wiring.OpenPort;
 import dev.skein.overlay.wiring.PeerLiveness;
+import dev.skein.overlay.wiring.PortGuard;
+import dev.skein.overlay.wiring.TaskTrafficProbe;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Diagnosis;
+import dev.skein.proto.v1.Diagnosis.Finding;
+import dev.skein.proto.v1.Diagnosis.Severity;
 import dev.skein.proto.v1.Guest.Stage;
 import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.Network;
@@ -24,6 +30,7 @@ import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.NodeFirewall;
 import dev.skein.proto.v1.NodeInterface;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.SandboxRecord;
@@ -38,9 +45,11 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.IntSupplier;
@@ -58,6 +67,9 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   /// How long a node uses a WireGuard key; Docker rotates its keys as often.
   public static final Duration KEY_PERIOD = Duration.ofHours(12);
 
+  private static final String REFUSALS = "firewall's refusals";
+  private static final int DOUBTS_MAX = 3;
+
   private final Underlay node;
   private final HostTaskNetwork hostPorts;
   private final LongSupplier nanoTime;
@@ -65,7 +77,10 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private final NodeNetworkFabric fabric;
   private final MigrationNetwork migrations;
   private final PeerLiveness watch;
+  private final DamageWatch damage;
+  private final AtomicBoolean damaged = new AtomicBoolean();
   private final Thread keeper;
+  private final Object probing = new Object();
   private final Object reconnecting = new Object();
   private final Semaphore work = new Semaphore(0);
   private final Set<String> unclaimed = ConcurrentHashMap.newKeySet();
@@ -82,6 +97,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private Consumer<NetworkTable> listener = _ -> {};
   private final NetworkErrors errors = new NetworkErrors();
   private volatile List<NodeInterface> interfaces = List.of();
+  private Optional<NodeFirewall> firewall = Optional.empty();
   private volatile Runnable onChange = () -> {};
   private volatile boolean closed;
 
@@ -114,17 +130,26 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     }
     renewKey();
     listInterfaces();
+    damage =
+        new DamageWatch(
+            node.host(),
+            () -> {
+              damaged.set(true);
+              work.release();
+            });
     keeper = Thread.ofPlatform().name("networks").daemon().unstarted(this::keep);
   }
 
   /// Removes all that a node of this machine has left. Its tasks and worker must have ended.
   public static void purge(String nodeId) throws IOException {
     var node = Underlay.of(nodeId);
+    var left = new NodeNetworkFabric(node, "", () -> NetworkTable.EMPTY);
     if (Files.exists(node.directory())) {
-      var left = new NodeNetworkFabric(node, "", () -> NetworkTable.EMPTY);
       left.recover();
       left.remove();
     }
+    new NetworkErrors()
+        .attempt(REFUSALS, () -> left.guard().set(PortGuard.Kind.MESH, List.of()));
   }
 
   /// Answers names from the earlier daemon's table. [#start] does that too, but later.
@@ -136,7 +161,33 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   public void start() {
     unclaimed.forEach(fabric::release);
     unclaimed.clear();
+    if (support.namespaces().isEmpty()) {
+      damage.start();
+    }
     keeper.start();
+  }
+
+  /// See [PortGuard#forbidBypass].
+  public void forbidFirewallBypass() {
+    fabric.guard().forbidBypass();
+  }
+
+  /// Makes the refusals of the host's firewall hold for the mesh's ports. Blocks.
+  public void guardMesh(List<OpenPort> ports) {
+    if (support.namespaces().isEmpty()) {
+      errors.attempt(REFUSALS, () -> fabric.guard().set(PortGuard.Kind.MESH, ports));
+    }
+  }
+
+  private void followFirewall() {
+    if (support.namespaces().isEmpty()) {
+      errors.attempt(REFUSALS, fabric.guard()::repair);
+    }
+    var before = firewall;
+    firewall = fabric.guard().report();
+    if (!firewall.equals(before)) {
+      onChange.run();
+    }
   }
 
   /// Sets the listener that gets each table, the present one first. It must not block.
@@ -152,7 +203,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     return table;
   }
 
-  /// Sets what runs when the node's interfaces have changed. It must not block.
+  /// Sets what runs when the node's interfaces or its firewall have changed. It must not block.
   public void onChange(Runnable changed) {
     onChange = changed;
   }
@@ -172,6 +223,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   public void describe(NodeDescription.Builder description) {
     description.addAllCapabilities(support.capabilities()).setWireguardKey(fabric.publicKey());
     description.addAllInterfaces(interfaces);
+    fabric.guard().report().ifPresent(description::setFirewall);
     SctpSupport.describe(description);
     if (!node.dataAddress().equals(node.address())) {
       description.setDataPathAddr(node.dataAddress().getHostAddress());
@@ -191,6 +243,39 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   /// Checks this node and the way to the other nodes of its networks. Blocks for some seconds.
   public Diagnosis diagnose() {
     return new NetworkDoctor(node, table, tunnelPort.getAsInt()).examine(support, fabric);
+  }
+
+  /// Sends packets from and to a temporary task, and judges the host's firewall. Blocks for some
+  /// seconds. Finds nothing on a node whose tasks have no networks of their own.
+  public List<Finding> probeFirewall() throws IOException {
+    if (support.namespaces().isPresent()) {
+      return List.of();
+    }
+    var findings = new ArrayList<Finding>();
+    synchronized (probing) {
+      var id = "doctor-" + UUID.randomUUID();
+      try {
+        attach(new AttachRequest(id, Mode.BRIDGE, List.of(), List.of(), false, List.of()));
+        findings.addAll(new TaskTrafficProbe(node, fabric.sandbox(id).orElseThrow()).run());
+      } catch (NetworkRejection e) {
+        findings.add(TaskTrafficProbe.finding(false, "no task can start: " + e.getMessage()));
+      } finally {
+        detach(id);
+      }
+    }
+    var refusals = Finding.newBuilder().setCheck("firewall");
+    var error = errors.all().get(REFUSALS);
+    if (error != null) {
+      findings.add(refusals.setDetail("its refusals may not hold for published ports: " + error).build());
+    }
+    for (var rule : fabric.guard().doubts(DOUBTS_MAX)) {
+      var detail =
+          "Skein does not understand %s, so a later refusal may not hold for a published port."
+              + " Put the refusal first, or name addresses, links and ports only.";
+      findings.add(
+          refusals.setSeverity(Severity.SEVERITY_WARNING).setAdvisory(true).setDetail(detail.formatted(rule)).build());
+    }
+    return findings;
   }
 
   @Override
@@ -428,7 +513,12 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
           renewAt = now + KEY_PERIOD.toNanos();
           renewKey();
         }
-        var repair = now - repairAt >= 0;
+        var urgent = damaged.getAndSet(false);
+        if (urgent) {
+          followFirewall();
+          fabric.repairFilter();
+        }
+        var repair = urgent || now - repairAt >= 0;
         converge(repair);
         if (repair) {
           repairAt = nanoTime.getAsLong() + REPAIR_PERIOD.toNanos();
@@ -454,6 +544,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
       // The tunnel reports it, and starts no task. Its routes and its rules each suffice alone.
     }
     if (repair) {
+      followFirewall();
       migrations.tidy();
       fabric.repair();
       listInterfaces();
@@ -476,6 +567,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   @Override
   public void close() {
     closed = true;
+    damage.close();
     watch.close();
     work.release();
     Threads.join(keeper);

@@ -58,8 +58,11 @@ final class RepairAsRootTest {
       }
       damage.getKey().run(damage.getValue().formatted(tunnel).split(" "));
       a.ip(List.of("neigh flush all"));
-      assertThat(isCutOff(a, "10.0.1.9") || isCutOff(a, STRANGER)).as(damage.getValue()).isTrue();
-      hosts.pass(NodeNetworks.REPAIR_PERIOD);
+      // The kernel's notice of a change of the host's tables needs no timer.
+      if (!damage.getValue().matches("nft flush ruleset|iptables .*")) {
+        assertThat(isCutOff(a, "10.0.1.9") || isCutOff(a, STRANGER)).as(damage.getValue()).isTrue();
+        hosts.pass(NodeNetworks.REPAIR_PERIOD);
+      }
       a.ip(List.of("neigh flush all"));
       await(
           "the repair of " + damage.getValue(),

@@ -158,7 +158,7 @@ class TunnelAsRootTest {
     }
     var paused = first.tunnel;
     synchronized (paused) {
-      one.own().ip(List.of("rule flush protocol 83"));
+      one.own().run("sh", "-c", deleteRules("-4"));
       send(one.own(), two.address(), 29_999);
     }
     first.repair();
@@ -173,9 +173,14 @@ class TunnelAsRootTest {
     assertThat(
             two.own().ip(List.of("link", "rule", "route show table all"))
                 + two.own().run("nft", "list ruleset"))
-        .doesNotContain("skw", "proto 83")
+        .doesNotContain("skw", "proto 83", "goto 99", "nop")
         .contains("203.0.113.9 lookup 7");
     connect(hosts.wire, two.address(), assigned);
+  }
+
+  private static String deleteRules(String family) {
+    return "ip %1$s rule | sed -n 's/^\\(9[1-9]\\):.*/rule delete pref \\1/p' | ip %1$s -batch -"
+        .formatted(family);
   }
 
   private static void settle(Tunnel tunnel) {
@@ -218,7 +223,7 @@ class TunnelAsRootTest {
     // After a reboot the stored table is in effect before any manager speaks.
     first.tunnel.close();
     first.place.host().ip(List.of("link delete " + first.link()));
-    first.place.host().run("ip", "-6", "rule", "flush", "protocol", "83");
+    first.place.host().run("sh", "-c", deleteRules("-6"));
     first.place.host().nft("flush ruleset");
     first.restart();
     send(first.place.host(), "2001:db8::2", 20_000);
@@ -283,7 +288,9 @@ class TunnelAsRootTest {
     var whole = state.run();
     for (var damage :
         List.of(
-            "ip " + family + " rule flush protocol 83",
+            deleteRules(family),
+            // An earlier release has left this rule.
+            "ip %1$s rule add pref 99 nop protocol 83; ip %1$s rule delete pref 99".formatted(family),
             "ip " + family + " route flush table all protocol 83",
             "nft flush ruleset")) {
       try (var news = new NetworkChanges(host, NetworkChanges.ROUTING)) {
@@ -297,10 +304,12 @@ class TunnelAsRootTest {
               return !news.any() && Firewall.version(host).equals(filter);
             });
       }
-      host.run(damage.split(" "));
-      end.repairNow();
-      assertThat(state.run()).as(damage).isEqualTo(whole);
+      host.run("sh", "-c", damage);
+      await("the repair of " + damage, () -> state.run().equals(whole));
     }
+    // A starting systemd-networkd deletes all other rules.
+    assertThat(host.run("ip", "-details", family, "rule").lines())
+        .allMatch(rule -> rule.contains("proto kernel"));
   }
 
   @Test
@@ -378,7 +387,7 @@ class TunnelAsRootTest {
           .contains("-i skw+ -m mark --mark 0x53003003");
     }
 
-    Firewall.closeAll(host, "skw");
+    Firewall.close(host, "skw");
     for (var program : programs) {
       assertThat(host.run(program, "-w", "-S", "INPUT")).doesNotContain("ACCEPT");
     }

@@ -30,6 +30,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Serves the leader's tables and routes through a worker's mesh, and describes what the mesh can't
 /// serve. Thread-safe, except for [#refreshOutages].
@@ -40,18 +41,24 @@ final class NodeIngress {
   private final RouteProber prober;
   private final InetAddress address;
   private final Tunnel tunnel;
+  private final NodeNetworks networks;
   private final AgentHandle agent;
   private final Runnable applied;
   private Set<PortKey> unserved = Set.of();
   private volatile Optional<ProxyOutage> proxyOutage = Optional.empty();
   private volatile Set<String> endpointAddresses = Set.of();
+  private volatile List<MeshService> services = List.of();
   private volatile boolean closed;
+
+  /// The last table that was guarded. Guarded by this.
+  private @Nullable EndpointTable guarded;
 
   /// @param applied runs after each table
   NodeIngress(
       IngressMesh mesh,
       InetAddress address,
       Tunnel tunnel,
+      NodeNetworks networks,
       EncryptedRecord routingStore,
       AgentHandle agent,
       Executor blocking,
@@ -59,6 +66,7 @@ final class NodeIngress {
     this.mesh = mesh;
     this.address = address;
     this.tunnel = tunnel;
+    this.networks = networks;
     this.agent = agent;
     this.applied = applied;
     driver = new MeshDriver(address, this::serve, blocking, this::meshLetGo);
@@ -78,7 +86,8 @@ final class NodeIngress {
 
   /// Takes each of the leader's tables.
   Consumer<List<MeshService>> tables() {
-    return driver
+    Consumer<List<MeshService>> note = table -> services = table;
+    return note.andThen(driver)
         .andThen(routing::tableChanged)
         .andThen(prober::tableChanged)
         .andThen(this::noteAddresses);
@@ -107,9 +116,24 @@ final class NodeIngress {
     while (!closed && !isSealed()) {
       LockSupport.parkNanos(NodeNetworks.REPAIR_PERIOD.toNanos());
     }
+    guard(table);
     var status = closed ? mesh.status() : mesh.apply(table);
     applied.run();
     return status;
+  }
+
+  /// Makes the firewall's refusals hold before a port opens.
+  private synchronized void guard(EndpointTable table) {
+    if (!closed) {
+      guarded = table;
+      networks.guardMesh(MeshPorts.of(table, services, mesh.status().failed().keySet(), address));
+    }
+  }
+
+  private synchronized void guardAgain() {
+    if (guarded != null) {
+      guard(guarded);
+    }
   }
 
   private boolean isSealed() {
@@ -127,6 +151,9 @@ final class NodeIngress {
     var now = mesh.status().failed().keySet();
     var outage = mesh.proxyOutage();
     var changed = !now.equals(unserved) || !outage.equals(proxyOutage);
+    if (!now.equals(unserved)) {
+      guardAgain();
+    }
     unserved = now;
     proxyOutage = outage;
     return changed;
@@ -193,6 +220,9 @@ final class NodeIngress {
     routing.close();
     if (leaving) {
       mesh.leave();
+      synchronized (this) {
+        networks.guardMesh(List.of());
+      }
     } else {
       mesh.close();
     }

@@ -51,6 +51,9 @@ public final class StandaloneWorker implements AutoCloseable {
             new HostTaskNetwork(
                 config.address(), config.everyAddress(), config.random(), _ -> false),
             config.nanoTime());
+    if (!config.firewallBypass()) {
+      networks.forbidFirewallBypass();
+    }
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
     runtimes.containers().allowPrivileged(config.allowPrivileged());

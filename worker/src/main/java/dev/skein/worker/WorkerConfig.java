@@ -30,6 +30,7 @@ import java.util.random.RandomGenerator;
 /// @param dockerSocket when containers get the daemon's socket in place of Docker's
 /// @param allowPrivileged whether containers may be privileged or see the node's processes
 /// @param allowEmulation whether virtual machines may run without KVM
+/// @param firewallBypass whether published ports pass a firewall that refuses by default
 /// @param clock dates events and times waits; must not jump
 /// @param nanoTime a monotonic clock in nanoseconds
 public record WorkerConfig(
@@ -49,6 +50,7 @@ public record WorkerConfig(
     DockerSocket dockerSocket,
     boolean allowPrivileged,
     boolean allowEmulation,
+    boolean firewallBypass,
     InstantSource clock,
     LongSupplier nanoTime,
     RandomGenerator random) {

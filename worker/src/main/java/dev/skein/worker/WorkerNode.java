@@ -10,7 +10,10 @@ import dev.skein.model.network.Networks;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.tunnel.Tunnel;
+import dev.skein.overlay.tunnel.TunnelTrial;
 import dev.skein.overlay.wiring.Underlay;
+import dev.skein.proto.v1.Capability;
+import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.FloatingOrder;
 import dev.skein.proto.v1.LogSettings;
@@ -81,6 +84,7 @@ public final class WorkerNode implements AutoCloseable {
   private final TunnelKeyCopy tunnelKey;
   private final HostTaskNetwork hostPorts;
   private final NodeNetworks networks;
+  private final Capability tunnelCapability;
   private final InProcessGrpcServer local;
   private final NodeDescriber describer;
   private final HostReboot reboot = HostReboot.ofThisMachine(this::describeAnew);
@@ -141,6 +145,10 @@ public final class WorkerNode implements AutoCloseable {
             System.getenv().getOrDefault("SKEIN_WIREGUARD", ""),
             hostPorts,
             config.nanoTime());
+    if (!config.firewallBypass()) {
+      networks.forbidFirewallBypass();
+    }
+    tunnelCapability = TunnelTrial.of(networks.tunnelCapability());
     migrator =
         new QemuMigrator(
             new QemuMigrator.Parts(
@@ -155,7 +163,7 @@ public final class WorkerNode implements AutoCloseable {
     volumes = new NodeVolumes(config, transfers, runtimes, migrator, leader);
     var mesh = NodeMesh.open(config, networks, blocking);
     ingress =
-        new NodeIngress(mesh, address, tunnel, routingStore, agent, blocking, this::noteUnserved);
+        new NodeIngress(mesh, address, tunnel, networks, routingStore, agent, blocking, this::noteUnserved);
     floating =
         new NodeFloatingAddress(
             Namespace.HOST,
@@ -399,7 +407,7 @@ public final class WorkerNode implements AutoCloseable {
   public NodeDescription description() {
     var description = describer.describe().toBuilder().addAllFormerNodeIds(formerNodeIds);
     networks.describe(description);
-    description.addCapabilities(networks.tunnelCapability());
+    description.addCapabilities(tunnelCapability);
     tunnel.report().ifPresent(description::setTunnel);
     floating.report().ifPresent(description::setFloating);
     engine.describe(description);
@@ -408,6 +416,11 @@ public final class WorkerNode implements AutoCloseable {
     ingress.describe(description);
     checker.describe(description);
     return description.build();
+  }
+
+  /// See [NodeNetworks#probeFirewall].
+  public List<Finding> probeFirewall() throws IOException {
+    return networks.probeFirewall();
   }
 
   /// The node's tasks by id; empty until they are taken over.

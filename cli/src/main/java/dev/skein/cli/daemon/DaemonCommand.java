@@ -100,6 +100,9 @@ public final class DaemonCommand implements CommandProvider {
                 "allow-privileged",
                 "Run containers that are privileged or see the node's processes"),
             Flag.bool("allow-emulation", "Run virtual machines without KVM, many times slower"),
+            Flag.bool(
+                "no-firewall-bypass",
+                "Keep a published port closed unless a rule of the host's firewall accepts it"),
             Flag.string("hostname", "name", "Name of this node (default the machine's)"),
             Flag.list("label", "key=value", "Engine label, for placement constraints"),
             Flag.list(
@@ -187,6 +190,7 @@ public final class DaemonCommand implements CommandProvider {
         arguments.is("allow-privileged"),
         arguments.is("allow-emulation")
             || "1".equals(context.environment().get("SKEIN_ALLOW_EMULATION")),
+        !arguments.is("no-firewall-bypass"),
         requireNonNullElse(
             arguments.get("transfer-port", Integer.class), TransferConfig.DEFAULT_PORT),
         arguments.number("transfer-rate", 0),

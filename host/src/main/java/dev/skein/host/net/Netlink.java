@@ -50,6 +50,7 @@ public final class Netlink implements AutoCloseable {
   private static final int RTA_DST = 1;
   private static final int RTA_OIF = 4;
   private static final int RTA_GATEWAY = 5;
+  private static final int RTA_PREFSRC = 7;
   private static final int RTA_TABLE = 15;
 
   private static final int RTM_NEWRULE = 32;
@@ -153,12 +154,18 @@ public final class Netlink implements AutoCloseable {
   /// @param gateway a neighbour on the link, in whatever subnet; null if the target is one itself
   public void route(String link, InetAddress to, int prefixLength, @Nullable InetAddress gateway)
       throws IOException {
-    route(RT_TABLE_MAIN, link, to, prefixLength, gateway);
+    route(RT_TABLE_MAIN, link, to, prefixLength, gateway, null);
+  }
+
+  /// Adds or replaces the default route of a family, with the address from which it sends.
+  public void routeAll(String link, InetAddress gateway, InetAddress source) throws IOException {
+    var all = InetAddress.getByAddress(new byte[gateway.getAddress().length]);
+    route(RT_TABLE_MAIN, link, all, 0, gateway, source);
   }
 
   /// Sends all IPv4 packets with a mark to a gateway, by the routing table of the same number.
   public void routeMarked(int mark, String link, InetAddress gateway) throws IOException {
-    route(mark, link, InetAddress.ofLiteral("0.0.0.0"), 0, gateway);
+    route(mark, link, InetAddress.ofLiteral("0.0.0.0"), 0, gateway, null);
     var rule =
         new NetlinkBuffer()
             .octets(AF_INET, 0, 0, 0, 0, 0, 0, FR_ACT_TO_TBL)
@@ -174,7 +181,7 @@ public final class Netlink implements AutoCloseable {
   }
 
   private void route(
-      int table, String link, InetAddress to, int prefixLength, @Nullable InetAddress gateway)
+      int table, String link, InetAddress to, int prefixLength, @Nullable InetAddress gateway, @Nullable InetAddress source)
       throws IOException {
     var scope = gateway == null ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
     var body =
@@ -186,6 +193,9 @@ public final class Netlink implements AutoCloseable {
             .with(RTA_OIF, index(link));
     if (gateway != null) {
       body.with(RTA_GATEWAY, gateway.getAddress());
+    }
+    if (source != null) {
+      body.with(RTA_PREFSRC, source.getAddress());
     }
     ask("add a route to " + link, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, body);
   }

@@ -15,8 +15,11 @@ public final class NetworkChanges implements AutoCloseable {
   /// IPv4 routes. They go unannounced with their link or its address, so these count too.
   public static final int ROUTES = 0x1 | 0x10 | 0x40;
 
-  /// Like [#ROUTES], with IPv6's addresses and routes, the rules of both, and IPv4's settings.
-  public static final int ROUTING = ROUTES | 0x100 | 0x400 | 0x80 | 0x4_0000 | 0x80_0000;
+  /// Like [#ROUTES], with IPv6's addresses and routes.
+  public static final int ALL_ROUTES = ROUTES | 0x100 | 0x400;
+
+  /// Like [#ALL_ROUTES], with the rules of both families, and IPv4's settings.
+  public static final int ROUTING = ALL_ROUTES | 0x80 | 0x4_0000 | 0x80_0000;
 
   private final Namespace namespace;
   private final int groups;
@@ -35,7 +38,7 @@ public final class NetworkChanges implements AutoCloseable {
     }
     // A new socket is cheaper than reading all announcements.
     close();
-    socket = namespace.call(() -> SystemCalls.routeListener(groups));
+    socket = namespace.call(() -> SystemCalls.listener(NetlinkSocket.NETLINK_ROUTE, groups));
     return true;
   }
 

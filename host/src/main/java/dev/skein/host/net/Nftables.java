@@ -47,7 +47,7 @@ public final class Nftables implements AutoCloseable {
   }
 
   /// The names of a table's chains; none if it is missing.
-  List<String> chains(int family, String table) throws IOException {
+  public List<String> chains(int family, String table) throws IOException {
     return ask(NFT_MSG_GETCHAIN, NLM_F_DUMP, NftBatch.in(family, table)).stream()
         .filter(chain -> text(chain, NftBatch.NFTA_TABLE).equals(table))
         .map(chain -> text(chain, NftBatch.NFTA_CHAIN_NAME))

@@ -74,9 +74,9 @@ final class SystemCalls {
     return call("socket", AF_NETLINK, SOCK_RAW_CLOEXEC, protocol);
   }
 
-  /// Opens a socket that gets the announcements of these rtnetlink groups.
-  static int routeListener(int groups) throws IOException {
-    var socket = netlinkSocket(NetlinkSocket.NETLINK_ROUTE);
+  /// Opens a socket that gets the announcements of these groups.
+  static int listener(int protocol, int groups) throws IOException {
+    var socket = netlinkSocket(protocol);
     var address = new NetlinkBuffer().half((int) AF_NETLINK).half(0).word(0).word(groups).bytes();
     var result = attempt("bind", socket, address, address.length);
     if (result < 0) {

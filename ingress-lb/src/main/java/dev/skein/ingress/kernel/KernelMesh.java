@@ -1,5 +1,6 @@
 package dev.skein.ingress.kernel;
 
+import dev.skein.host.net.DamageWatch;
 import dev.skein.host.net.Namespace;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
@@ -56,6 +57,7 @@ public final class KernelMesh implements IngressMesh {
   private static final int LEAVE_ATTEMPTS = 5;
 
   private static final String WRITE = "write the rules that keep clients' addresses";
+  private static final String REPAIR = "repair its table and tunnel";
 
   private record Planned(PublishedPort port, Optional<PortChain> chain) {}
 
@@ -68,6 +70,11 @@ public final class KernelMesh implements IngressMesh {
   private final NftTable nft;
   private final TunnelProbes probes = new TunnelProbes();
   private final KernelJobs jobs;
+  private final DamageWatch damage;
+
+  /// Held during a repair, and taken before the lock of this.
+  private final Object repairing = new Object();
+
   private final ConntrackSweeper sweeper;
   private final Runnable wakeProbes;
   private final Runnable wakeSweeps;
@@ -104,6 +111,7 @@ public final class KernelMesh implements IngressMesh {
     conntrack = new Conntrack(host);
     nft = new NftTable(host, traffic);
     jobs = new KernelJobs(nanoTime);
+    damage = new DamageWatch(host, () -> jobs.attempt(REPAIR, this::repair));
     sweeper = new ConntrackSweeper(conntrack, traffic, config, task -> drained.accept(task));
     wakeProbes =
         jobs.job(
@@ -187,7 +195,8 @@ public final class KernelMesh implements IngressMesh {
     sweeper.written();
     if (!watching && table != null && (wanted || !clean)) {
       watching = true;
-      jobs.job("repair its table and tunnel", this::repair, () -> true, ROUND, PAUSE_MAX).run();
+      jobs.job(REPAIR, this::repair, () -> true, ROUND, PAUSE_MAX).run();
+      damage.start();
     }
     if (watching) {
       wakeProbes.run();
@@ -243,8 +252,10 @@ public final class KernelMesh implements IngressMesh {
         follow(status);
       }
     }
-    if (nft.repair() || traffic.hasOpen()) {
-      wakeSweeps.run();
+    synchronized (repairing) {
+      if (nft.repair() || traffic.hasOpen()) {
+        wakeSweeps.run();
+      }
     }
     var written = nft.tunnel();
     if (written != null && hasPeers()) {
@@ -354,6 +365,7 @@ public final class KernelMesh implements IngressMesh {
     synchronized (this) {
       closed = true;
     }
+    damage.close();
     jobs.close();
     jobs.attempt("close its probes", probes::clear);
     jobs.attempt("close its socket", nft::close);

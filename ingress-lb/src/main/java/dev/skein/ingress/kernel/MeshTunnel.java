@@ -42,7 +42,10 @@ record MeshTunnel(Namespace host, List<TunnelPeer> peers, int port, int pathMtu)
   /// Never used, but the reverse path filter drops everything on a link without an address.
   private static final String ADDRESS = "169.254.63.1/32";
 
-  private static final Pattern RULE = Pattern.compile("fwmark 0x(53000\\p{XDigit}{3}) ");
+  private static final Pattern RULE = Pattern.compile("fwmark 0x(53000\\p{XDigit}{3}) .*");
+
+  /// When systemd-networkd starts, it deletes all rules of others but those with this protocol.
+  private static final String LASTING = " protocol kernel";
 
   TunnelPeer self() {
     return peers.getFirst();
@@ -58,7 +61,7 @@ record MeshTunnel(Namespace host, List<TunnelPeer> peers, int port, int pathMtu)
 
   /// Makes or corrects the link and the way to each peer.
   void ensure() throws IOException {
-    var found = host.ip(List.of("rule show", "link show type vxlan", "address show to " + ADDRESS));
+    var found = host.ip(List.of("link show type vxlan", "address show to " + ADDRESS));
     var commands = new ArrayList<String>();
     if (!found.contains(LINK + ":")) {
       commands.add(
@@ -75,17 +78,20 @@ record MeshTunnel(Namespace host, List<TunnelPeer> peers, int port, int pathMtu)
       // Only if necessary: the kernel would announce it as a change.
       commands.add("address replace %s dev %s scope host".formatted(ADDRESS, LINK));
     }
-    var stale = marks(found);
+    var rules = rules(host);
+    var stale = marks(rules, true);
     var forwarding = new ArrayList<String>();
     for (var peer : others()) {
       forwarding.add(
           "fdb replace %s dev %s dst %s self permanent"
               .formatted(peer.mac(), LINK, peer.dataAddress().getHostAddress()));
       if (!stale.remove(peer.mark())) {
-        commands.add(rule("add", peer.mark()));
+        commands.add(rule("add", peer.mark()) + LASTING);
       }
     }
-    stale.forEach(mark -> commands.add(rule("delete", mark)));
+    // Those of an earlier release come first in the kernel's list, so they are the ones that go.
+    marks(rules, false).forEach(mark -> commands.add(rule("delete", mark)));
+    stale.forEach(mark -> commands.add(rule("delete", mark) + LASTING));
     host.ip(commands);
     route(others());
     host.bridge(forwarding);
@@ -123,9 +129,11 @@ record MeshTunnel(Namespace host, List<TunnelPeer> peers, int port, int pathMtu)
   /// Removes all that [#ensure] made; routes and neighbours go with the link.
   static void remove(Namespace host) throws IOException {
     Firewall.close(host, LINK);
-    var found = host.ip(List.of("rule show", "link show type vxlan"));
+    var found = host.ip(List.of("link show type vxlan"));
     var commands = new ArrayList<String>();
-    marks(found).forEach(mark -> commands.add(rule("delete", mark)));
+    RULE.matcher(rules(host))
+        .results()
+        .forEach(rule -> commands.add(rule("delete", HexFormat.fromHexDigits(rule.group(1)))));
     if (found.contains(LINK + ":")) {
       commands.add("link delete " + LINK);
     }
@@ -142,9 +150,14 @@ record MeshTunnel(Namespace host, List<TunnelPeer> peers, int port, int pathMtu)
     return "rule %s pref 90 fwmark %s lookup %s".formatted(verb, mark, mark);
   }
 
-  private static Set<Integer> marks(String rules) {
+  private static String rules(Namespace host) throws IOException {
+    return host.run("ip", "-N", "-details", "rule");
+  }
+
+  private static Set<Integer> marks(String rules, boolean lasting) {
     return RULE.matcher(rules)
         .results()
+        .filter(rule -> rule.group().strip().endsWith(" proto 2") == lasting)
         .map(rule -> HexFormat.fromHexDigits(rule.group(1)))
         .collect(Collectors.toCollection(HashSet::new));
   }

@@ -131,7 +131,7 @@ record PortChain(
     return """
     add chain %1$s %2$s
     add element %1$s ports { %3$s . %4$s : goto %2$s }
-    add rule %1$s %2$s %8$smeta l4proto %3$s ct mark set %5$s dnat to %6$s map { %7$s }
+    add rule %1$s %2$s %8$smeta l4proto %3$s ct mark set %5$s dnat ip addr . port to %6$s map { %7$s }
     """
         .formatted(
             MeshRuleset.TABLE,

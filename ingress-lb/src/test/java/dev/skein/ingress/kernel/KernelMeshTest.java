@@ -309,6 +309,10 @@ class KernelMeshTest {
         assertThat(changes.any()).as(damage).isTrue();
       }
     }
+    // A starting systemd-networkd would delete this rule of an earlier release.
+    host.ip(List.of("rule delete pref 90", "rule add pref 90 fwmark %1$d lookup %1$d".formatted(peer.mark())));
+    tunnel.ensure();
+    assertThat(host.run("ip", "-details", "rule", "show", "pref", "90")).hasLineCount(1).contains("proto kernel");
   }
 
   @Test

@@ -133,6 +133,7 @@ public final class Admission {
     }
     var warnings = new ArrayList<>(admitted.warnings());
     warnings.addAll(VolumeWarnings.of(state, admitted));
+    warnings.addAll(FirewallWarnings.of(state, admitted.changes()));
     return admitted.with(warnings);
   }
 

@@ -105,7 +105,7 @@ final class ServiceLosses {
               name,
               AddressLists.limits(allow)
                   ? "admits further addresses"
-                  : "becomes public, also if a node's firewall denies it"));
+                  : "becomes public"));
     }
     if (!Networks.joins(was.getTaskTemplate(), Networks.HOST)
         && Networks.joins(is.getTaskTemplate(), Networks.HOST)) {

@@ -105,7 +105,7 @@ class ChangeReviewTest extends ReviewedStack {
 
     assertThat(lossesOf("db", it -> it.getEndpointSpecBuilder().getPortsBuilder(0).clearOptions()))
         .containsExactly(
-            "port 5432:80/tcp of service db becomes public, also if a node's firewall denies it");
+            "port 5432:80/tcp of service db becomes public");
     assertThat(
             lossesOf(
                 "db",

@@ -22,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 /// @param dockerSocket when containers get the daemon's socket in place of Docker's
 /// @param allowPrivileged whether containers may be privileged or see the node's processes
 /// @param allowEmulation whether virtual machines may run without KVM
+/// @param firewallBypass whether published ports pass a firewall that refuses by default
 /// @param transferPort where other nodes get images; 0 for any free port
 /// @param transferRate bytes per second that the node sends them at most; 0 for no limit
 /// @param remoteUpgrade whether managers may replace this node's program
@@ -39,6 +40,7 @@ public record DaemonOptions(
     DockerSocket.Mode dockerSocket,
     boolean allowPrivileged,
     boolean allowEmulation,
+    boolean firewallBypass,
     int transferPort,
     long transferRate,
     boolean remoteUpgrade,

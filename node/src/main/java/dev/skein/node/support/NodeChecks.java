@@ -91,6 +91,7 @@ final class NodeChecks {
         checks.put("volumes", () -> DoctorHostChecks.seals(worker.straySeals()));
       }
       checks.put("tasks", () -> DoctorHostChecks.tasks(worker.taskWarnings()));
+      checks.put("task traffic", worker::probeFirewall);
       checks.put("overlay traffic", () -> overlay(worker));
     }
     return timed.run(checks).stream().flatMap(List::stream).toList();

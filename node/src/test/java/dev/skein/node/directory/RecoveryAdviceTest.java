@@ -125,6 +125,7 @@ final class RecoveryAdviceTest {
             DockerSocket.Mode.NEVER,
             false,
             false,
+            true,
             0,
             0,
             false,

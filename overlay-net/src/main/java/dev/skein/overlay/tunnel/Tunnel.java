@@ -2,6 +2,7 @@ package dev.skein.overlay.tunnel;
 
 import com.google.protobuf.InvalidProtocolBufferException;
 import dev.skein.common.file.DurableFile;
+import dev.skein.host.net.DamageWatch;
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.IpForwarding;
 import dev.skein.host.net.NetworkChanges;
@@ -65,6 +66,8 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   private final TunnelLink link;
   private final TunnelRoutes routes;
   private final NetworkChanges changes;
+  private final DamageWatch damage;
+  private final AtomicBoolean damaged = new AtomicBoolean();
   private final StaticNftTable rules;
   private final StaticNftTable taskRules;
   private final NetworkErrors errors = new NetworkErrors();
@@ -128,6 +131,13 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     link = TunnelLink.of(node.host(), node.nodeId());
     routes = new TunnelRoutes(node.host());
     changes = new NetworkChanges(node.host(), NetworkChanges.ROUTING);
+    damage =
+        new DamageWatch(
+            node.host(),
+            () -> {
+              damaged.set(true);
+              wake();
+            });
     rules = new StaticNftTable(node.host(), "skein_" + link.name());
     taskRules = new StaticNftTable(node.host(), "skein_" + link.name() + "_tasks");
     hurryUntil = nanoTime.getAsLong();
@@ -154,6 +164,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     table = table.with(update);
     inUse.accept(!table.isOff());
     if (!table.isOff() && !started.getAndSet(true)) {
+      damage.start();
       Thread.ofPlatform().name("tunnel").daemon().start(this::keep);
     }
     wake();
@@ -253,7 +264,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     }
     var next = NodeTunnel.newBuilder();
     report().ifPresent(last -> next.setPhase(last.getPhase()));
-    var due = paths == null || now - repairAt >= 0;
+    var due = damaged.getAndSet(false) || paths == null || now - repairAt >= 0;
     if (due) {
       repairAt = now + NodeNetworks.REPAIR_PERIOD.toNanos();
     }
@@ -436,7 +447,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     rules.delete();
     routes.remove();
     link.remove();
-    Firewall.closeAll(node.host(), Tunnels.LINK_PREFIX);
+    Firewall.close(node.host(), Tunnels.LINK_PREFIX);
     IpForwarding.release(node.host());
     Files.deleteIfExists(file);
   }
@@ -463,6 +474,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     synchronized (sealing) {
       closed = true;
     }
+    damage.close();
     errors.attempt("tunnel's probes", this::stopWatching);
     wake();
   }

@@ -31,10 +31,14 @@ final class TunnelRoutes {
   /// port has gone, and so also bridge a daemon's start, when it does not know all ports yet.
   static final Duration LINGER = Duration.ofMinutes(16);
 
-  /// Tells our rules and routes from those of other programs.
+  /// Tells our routes from those of other programs, and the rules of earlier releases too.
   private static final String OURS = " protocol 83";
 
-  private static final Pattern RULE = Pattern.compile("(?m)^(\\d+):(.*) proto 83\\b");
+  /// When systemd-networkd starts, it deletes all rules of others but those with this protocol.
+  private static final String LASTING = " protocol kernel";
+
+  /// Ours are the lasting rules with our priorities.
+  private static final Pattern RULE = Pattern.compile("(?m)^(9[1-9]):(.*) proto 2\\b");
 
   /// Finds the selectors that make a [TunnelTraffic.Rule]'s key.
   private static final Pattern SELECTOR =
@@ -85,7 +89,11 @@ final class TunnelRoutes {
         rules.put("pref " + rule.priority() + " " + rule.key(), rule.rest());
       }
       var family = ipv4 ? "-4" : "-6";
-      change("rule", family, rules, listRules(family), nowNanos);
+      var listing = listRules(family);
+      change("rule", family, rules, names(listing), nowNanos);
+      if (listing.contains(" proto 83")) {
+        host.run(("ip " + family + " rule flush" + OURS).split(" "));
+      }
     }
     // Another program has deleted these.
     unwantedSince.values().removeIf(expired);
@@ -97,18 +105,19 @@ final class TunnelRoutes {
       String kind, String family, Map<String, String> wanted, Set<String> found, long nowNanos)
       throws IOException {
     var script = new StringBuilder();
+    var protocol = kind.equals("rule") ? LASTING : OURS;
     wanted.forEach(
         (name, rest) -> {
           unwantedSince.remove(family + name);
           if (!found.remove(name)) {
-            script.append("%s add %s %s%s\n".formatted(kind, name, rest, OURS));
+            script.append("%s add %s %s%s\n".formatted(kind, name, rest, protocol));
           }
         });
     for (var name : found) {
       if (nowNanos - unwantedSince.computeIfAbsent(family + name, _ -> nowNanos)
           >= LINGER.toNanos()) {
         unwantedSince.remove(family + name);
-        script.append("%s delete %s%s\n".formatted(kind, name, OURS));
+        script.append("%s delete %s%s\n".formatted(kind, name, protocol));
       }
     }
     if (!script.isEmpty() && kind.equals("rule")) {
@@ -170,12 +179,20 @@ final class TunnelRoutes {
   /// Removes all rules and routes.
   void remove() throws IOException {
     forget();
-    host.ip(List.of("rule flush" + OURS, "route flush table all" + OURS));
+    remove("-4");
     if (host.call(() -> Files.exists(Path.of("/proc/sys/net/ipv6")))) {
-      host.feed(
-          "rule flush%1$s\nroute flush table all%1$s\n".formatted(OURS), "ip", "-6", "-batch", "-");
+      remove("-6");
     }
     unwantedSince.clear();
+  }
+
+  private void remove(String family) throws IOException {
+    var script = new StringBuilder();
+    RULE.matcher(listRules(family))
+        .results()
+        .forEach(rule -> script.append("rule delete pref " + rule.group(1) + LASTING + "\n"));
+    script.append("rule flush%1$s\nroute flush table all%1$s\n".formatted(OURS));
+    host.feed(script.toString(), "ip", family, "-batch", "-");
   }
 
   private static String unreachable(InetAddress address) {
@@ -186,9 +203,13 @@ final class TunnelRoutes {
     return host.ip(List.of("route show table all" + OURS));
   }
 
-  private Set<String> listRules(String family) throws IOException {
+  private String listRules(String family) throws IOException {
+    return host.run("ip", "-N", "-details", family, "rule");
+  }
+
+  private static Set<String> names(String rules) {
     var names = new HashSet<String>();
-    for (var match : RULE.matcher(host.run("ip", "-N", family, "rule")).results().toList()) {
+    for (var match : RULE.matcher(rules).results().toList()) {
       var key = new StringJoiner(" ", "pref " + match.group(1) + " ", "");
       for (var selector : SELECTOR.matcher(match.group(2)).results().toList()) {
         var kind = selector.group(1);

@@ -155,9 +155,10 @@ record TunnelTraffic(
                 "iifname %s ct direction original ct state new,established ct mark set %d"
                     .formatted(link, INSIDE),
                 answer,
-                "iifname " + trusted(link) + " accept"));
+                "iifname " + trusted(link) + " accept",
+                "iifname " + TASKS + " accept"));
     var leaving = new ArrayList<>(List.of("oifname { lo, %s, %s } accept".formatted(link, MESH)));
-    // A restart of systemd-networkd deletes the routing rules, until their next repair.
+    // Somebody may have deleted the routing rules.
     leaving.add("udp sport %1$d udp dport %1$d drop".formatted(PathProbes.PORT));
     var ports = "meta l4proto { tcp, udp, sctp } th %s " + set(ports().stream()) + " drop";
     for (var family : table.isOn() ? List.of("ip", "ip6") : List.<String>of()) {
@@ -274,13 +275,14 @@ record TunnelTraffic(
   /// Comes before any translation of the port.
   private static Chain closed(String link, List<String> ports) {
     var rule =
-        "meta l4proto . th dport %s iifname != %s fib daddr type != unicast drop"
-            .formatted(set(ports.stream()), trusted(link));
+        "meta l4proto . th dport %s iifname != %s iifname != %s fib daddr type != unicast drop"
+            .formatted(set(ports.stream()), trusted(link), TASKS);
     return new Chain(
         "filter hook prerouting priority -310", ports.isEmpty() ? List.of() : List.of(rule));
   }
 
+  /// So is [#TASKS], but before version 1.0.3, `nft` takes no wildcard in a set.
   private static String trusted(String link) {
-    return set(Stream.of("lo", link, MESH, TASKS));
+    return set(Stream.of("lo", link, MESH));
   }
 }

@@ -2,6 +2,7 @@ package dev.skein.overlay.wiring;
 
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.IpForwarding;
+import dev.skein.host.net.Ipv6Forwarding;
 import dev.skein.host.net.NftChains;
 import dev.skein.overlay.table.NetworkTable;
 import java.io.IOException;
@@ -17,6 +18,7 @@ final class HostFilter {
   private final NetworkErrors problems;
   private final StaticNftTable rules;
   private final NftChains ports;
+  private final PortGuard guard;
 
   /// The state of the host's packet filter before the last repair that succeeded.
   private List<Object> repairedFilter = List.of();
@@ -29,6 +31,11 @@ final class HostFilter {
     this.problems = problems;
     rules = new StaticNftTable(node.host(), "skein_" + node.tag());
     ports = new NftChains(node.host(), "skein_" + node.tag() + "_ports");
+    guard = new PortGuard(node, table);
+  }
+
+  PortGuard guard() {
+    return guard;
   }
 
   /// One transaction serves all tasks that have waited for it.
@@ -40,6 +47,12 @@ final class HostFilter {
         return;
       }
       var records = sandboxes.records();
+      var open =
+          records.stream()
+              .flatMap(task -> task.getPortsList().stream())
+              .map(port -> OpenPort.of(node, port))
+              .toList();
+      problems.attempt("firewall's refusals", () -> guard.set(PortGuard.Kind.TASKS, open));
       ports.apply(PortNftRules.of(node, records));
       var chains = HostNftRules.of(node, table.get(), records);
       if (check) {
@@ -52,12 +65,22 @@ final class HostFilter {
   /// Restores the rules if the packet filter has changed since the last repair.
   ///
   /// @param forwards whether a task has an uplink
-  void repair(boolean forwards) {
-    var now = List.of(Firewall.version(node.host()), forwards);
+  /// @param forwardsIpv6 whether one has IPv6
+  void repair(boolean forwards, boolean forwardsIpv6) {
+    var now = List.of(Firewall.version(node.host()), forwards, forwardsIpv6);
     if (!now.equals(repairedFilter)) {
       var done = problems.attempt("host rules", () -> apply(true));
-      done &= problems.attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
+      done &= problems.attempt("firewall", () -> Firewall.openTasks(node.host()));
       done &= !forwards || problems.attempt("forwarding", () -> IpForwarding.repair(node.host()));
+      done &=
+          problems.attempt(
+              "forwarding of IPv6",
+              () -> {
+                if (forwardsIpv6) {
+                  Ipv6Forwarding.require(node.host());
+                }
+                Ipv6Forwarding.repair(node.host());
+              });
       repairedFilter = done ? now : List.of();
     }
   }
@@ -66,6 +89,8 @@ final class HostFilter {
     synchronized (rules) {
       ports.delete();
       rules.delete();
+      guard.set(PortGuard.Kind.TASKS, List.of());
+      TaskTrafficProbe.trap(node).deleteIfPresent();
     }
   }
 

@@ -1,6 +1,7 @@
 package dev.skein.overlay.wiring;
 
 import dev.skein.common.net.NumericAddress;
+import dev.skein.host.net.Firewall;
 import dev.skein.host.net.NftRule;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.wiring.StaticNftTable.Chain;
@@ -20,16 +21,34 @@ final class HostNftRules {
   private static final String UPLINKS = "\"" + Uplinks.PREFIX + "*\"";
 
   /// The routing mesh's link, which takes packets only from members.
-  private static final String MESH_TUNNEL = "skmesh";
+  static final String MESH_TUNNEL = "skmesh";
 
   private static final String INTERNAL_STAYS_IN =
       "iifgroup " + Uplinks.INTERNAL + " ct direction original drop";
 
+  /// The answers of tasks pass the host's firewall, which judges all else that they send to it.
+  private static final Chain ADMITTED =
+      new Chain(
+          "filter hook input priority -150",
+          List.of(
+              "iifname %s ct state established,related meta mark set %d"
+                  .formatted(UPLINKS, Firewall.ADMITTED)));
+
   private HostNftRules() {}
+
+  /// The rules of a node with one task, for a trial.
+  static Map<String, Chain> sample() {
+    var own = InetAddress.ofLiteral("192.0.2.1");
+    var task = SandboxRecord.newBuilder();
+    task.addLinksBuilder().getNetworkBuilder().setVni(4097);
+    task.addPortsBuilder().setPublishedPort(20_000).setHostAddr("127.0.0.1");
+    return of(Underlay.of("trial", own, own, true), NetworkTable.EMPTY, List.of(task.build()));
+  }
 
   static Map<String, Chain> of(Underlay node, NetworkTable table, List<SandboxRecord> sandboxes) {
     return Map.of(
         "guard", new Chain("filter hook prerouting priority -300", guard(node, table, sandboxes)),
+        "admitted", ADMITTED,
         "input", new Chain("filter hook input priority 0", input(node, table, sandboxes)),
         "forward", new Chain("filter hook forward priority 0", forward(table)),
         "postrouting", new Chain("nat hook postrouting priority 110", masquerade()));

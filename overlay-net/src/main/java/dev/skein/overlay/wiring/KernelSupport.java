@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 
 /// What a node's machine can do. Each part is tried in a namespace that ends with the trial.
 ///
@@ -25,11 +26,11 @@ public record KernelSupport(
     String wireGuard) {
   private static final String WIREGUARD_GO = "wireguard-go";
 
+  /// What is written by netlink, and so has no text.
   private static final String RULES =
       """
       table inet trial {
         chain a { type nat hook output priority 0; fib daddr type local dnat ip to numgen inc mod 1 map { 0 : 127.0.0.1 }; }
-        chain b { type nat hook postrouting priority 0; masquerade; }
         chain c { type filter hook output priority -300; ct original zone set 1 reject; }
       }
       """;
@@ -45,13 +46,7 @@ public record KernelSupport(
             .or(() -> program("nft", "nftables"))
             .or(() -> program("nsenter", "util-linux"))
             .or(() -> link("veth", ""))
-            .or(
-                () ->
-                    trial(
-                        "the kernel lacks NAT or conntrack zones for nftables",
-                        RULES,
-                        "nft",
-                        "-f"));
+            .or(() -> refusal("the rules for tasks", RULES + StaticNftTable.script("inet host", HostNftRules.sample())));
     var overlay =
         namespaces.or(() -> link("bridge", "")).or(() -> link("vxlan", "id 1 dstport 4789"));
     var tools =
@@ -94,23 +89,45 @@ public record KernelSupport(
 
   private static Optional<String> link(String type, String options) {
     return trial(
-        "the kernel makes no %1$s link; try \"modprobe %1$s\"".formatted(type),
         "link add trial type %s %s\n".formatted(type, options),
         "ip",
-        "-batch");
+        "-batch",
+        _ -> "the kernel makes no %1$s link; try \"modprobe %1$s\"".formatted(type));
   }
 
-  private static Optional<String> trial(
-      String problem, String input, String program, String option) {
+  /// Says why `nft` or the kernel refuses a script; empty if both take it.
+  ///
+  /// @param what such as "the rules for tasks"
+  public static Optional<String> refusal(String what, String script) {
+    return trial(
+        script,
+        "nft",
+        "-f",
+        error ->
+            "%s or the kernel refuses %s: %s"
+                .formatted(nftVersion(), what, error.replaceFirst(".*?Error: ", "")));
+  }
+
+  private static String nftVersion() {
     try {
-      Namespace.HOST.feed(
-          input, "unshare", "--net", Programs.find(program).orElseThrow().toString(), option, "-");
+      return Namespace.HOST.run("nft", "--version").replaceFirst("(?s) \\(.*", "").strip();
+    } catch (IOException e) {
+      return "nft";
+    }
+  }
+
+  /// @param problem explains the program's error
+  private static Optional<String> trial(
+      String input, String program, String option, UnaryOperator<String> problem) {
+    try {
+      Namespace.HOST.feed(input, "unshare", "--net", Programs.require(program), option, "-");
       return Optional.empty();
     } catch (IOException e) {
+      var error = String.valueOf(e.getMessage());
       return Optional.of(
-          String.valueOf(e.getMessage()).contains("not permitted")
+          error.contains("not permitted")
               ? "the daemon lacks CAP_SYS_ADMIN or CAP_NET_ADMIN"
-              : problem);
+              : problem.apply(error));
     }
   }
 

@@ -6,6 +6,7 @@ import com.google.protobuf.ByteString;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.IpForwarding;
+import dev.skein.host.net.Ipv6Forwarding;
 import dev.skein.host.net.NeighbourTableLimits;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.NetworkUpdate;
@@ -160,7 +161,7 @@ public final class NodeNetworkFabric {
       Files.createDirectories(node.directory());
       Files.setPosixFilePermissions(node.directory(), PosixFilePermissions.fromString("rwx------"));
       problems.attempt("neighbour table", () -> NeighbourTableLimits.enlarge(node.host()));
-      problems.attempt("firewall", () -> Firewall.open(node.host(), Uplinks.PREFIX));
+      problems.attempt("firewall", () -> Firewall.openTasks(node.host()));
     }
     sandboxes.add(sandbox);
     sandbox.create();
@@ -237,11 +238,17 @@ public final class NodeNetworkFabric {
     connect(sandbox, now);
     if (sandbox.record().getUplink() != 0) {
       uplinks.plug(sandbox);
+      plugIpv6(sandbox);
     }
     if (!LanLinks.of(sandbox.record()).isEmpty()) {
       problems.attempt("LAN networks", () -> lans.follow(false));
       sandbox.lans().plug(sandbox.record(), parents, false);
     }
+  }
+
+  /// A task works without it.
+  private void plugIpv6(NetworkSandbox sandbox) {
+    problems.attempt(part(sandbox) + ", IPv6", () -> uplinks.plugIpv6(sandbox));
   }
 
   private void connect(NetworkSandbox sandbox, NetworkTable now) throws IOException {
@@ -320,11 +327,23 @@ public final class NodeNetworkFabric {
 
   /// Like [#follow], but compares with the kernel, and so restores what others have changed.
   public void repair() {
-    var all = rewire(true);
-    serve(all, true);
+    serve(rewire(true), true);
+    repairFilter();
+  }
+
+  /// The part of [#repair] that follows a reload of the host's firewall.
+  public void repairFilter() {
+    var all = sandboxes.records();
     if (!all.isEmpty()) {
-      filter.repair(all.stream().anyMatch(sandbox -> sandbox.uplinkAddress().isPresent()));
+      filter.repair(
+          all.stream().anyMatch(task -> task.getUplink() != 0),
+          all.stream().anyMatch(uplinks::needsIpv6));
     }
+  }
+
+  /// Makes the refusals of the host's firewall hold. Thread-safe.
+  public PortGuard guard() {
+    return filter.guard();
   }
 
   private void repairUplinks(List<NetworkSandbox> all) throws IOException {
@@ -332,6 +351,10 @@ public final class NodeNetworkFabric {
     for (var sandbox : all) {
       if (!sandbox.uplinkAddress().map(routed::contains).orElse(true)) {
         problems.attempt(part(sandbox) + ", uplink", () -> uplinks.plug(sandbox));
+      }
+      var task = sandbox.record();
+      if (uplinks.needsIpv6(task) && !routed.contains(Uplinks.ipv6Address(task.getUplink()))) {
+        plugIpv6(sandbox);
       }
     }
   }
@@ -354,6 +377,7 @@ public final class NodeNetworkFabric {
     if (!uplinks.anyPresent()) {
       Firewall.close(node.host(), Uplinks.PREFIX);
       IpForwarding.release(node.host());
+      Ipv6Forwarding.release(node.host());
     }
     stored = NetworkTable.EMPTY;
     for (var file : FileTree.list(node.directory())) {

@@ -2,6 +2,8 @@ package dev.skein.overlay.wiring;
 
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.net.NftBatch;
+import dev.skein.host.net.Nftables;
 import java.io.IOException;
 import java.util.Collection;
 import java.util.HashMap;
@@ -26,9 +28,9 @@ public final class StaticNftTable {
   /// The packet filter's version before the last repair; null if that is unknown or has failed.
   private @Nullable Object repaired;
 
-  /// A base chain.
+  /// A chain.
   ///
-  /// @param hook such as `nat hook output priority -100`
+  /// @param hook such as `nat hook output priority -100`; empty for a chain that others go to
   public record Chain(String hook, List<String> rules) {}
 
   public StaticNftTable(Namespace namespace, String name) {
@@ -67,6 +69,13 @@ public final class StaticNftTable {
     }
   }
 
+  /// Restores what was applied, if any table has changed.
+  void restore() throws IOException {
+    if (!applied.isEmpty()) {
+      apply(applied, true);
+    }
+  }
+
   /// Works like [#apply], but looks at the kernel instead of trusting the last change.
   void repair(Map<String, Chain> chains) throws IOException {
     repaired = null;
@@ -97,14 +106,7 @@ public final class StaticNftTable {
 
   private void write(Map<String, Chain> all, Map<String, Chain> changed, Collection<String> before)
       throws IOException {
-    var script = new StringBuilder("add table " + table + "\n");
-    changed.forEach(
-        (name, chain) -> {
-          var target = table + " " + name;
-          script.append("add chain %s { type %s; policy accept; }\n".formatted(target, chain.hook));
-          script.append("flush chain %s\n".formatted(target));
-          chain.rules.forEach(rule -> script.append("add rule %s %s\n".formatted(target, rule)));
-        });
+    var script = new StringBuilder(script(table, changed));
     for (var verb : List.of("flush", "delete")) {
       before.stream()
           .filter(name -> !all.containsKey(name))
@@ -112,6 +114,33 @@ public final class StaticNftTable {
     }
     namespace.nft(script.toString());
     applied = all;
+  }
+
+  /// The commands that make a table hold these chains, beside any others.
+  ///
+  /// @param table its family and its name
+  public static String script(String table, Map<String, Chain> chains) {
+    var script = new StringBuilder("add table " + table + "\n");
+    chains.forEach(
+        (name, chain) -> {
+          var hook = chain.hook.isEmpty() ? "" : "{ type %s; policy accept; }".formatted(chain.hook);
+          script.append("add chain %1$s %2$s %3$s\nflush chain %1$s %2$s\n".formatted(table, name, hook));
+        });
+    chains.forEach(
+        (name, chain) ->
+            chain.rules.forEach(
+                rule -> script.append("add rule %s %s %s\n".formatted(table, name, rule))));
+    return script.toString();
+  }
+
+  /// Starts no program for an `inet` table that is missing.
+  void deleteIfPresent() throws IOException {
+    applied = Map.of();
+    try (var kernel = new Nftables(namespace)) {
+      if (!kernel.chains(NftBatch.INET, table.substring(table.indexOf(' ') + 1)).isEmpty()) {
+        delete();
+      }
+    }
   }
 
   public void delete() throws IOException {

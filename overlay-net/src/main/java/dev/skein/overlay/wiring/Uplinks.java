@@ -2,16 +2,20 @@ package dev.skein.overlay.wiring;
 
 import dev.skein.common.net.Cidr;
 import dev.skein.common.net.NumericAddress;
+import dev.skein.host.net.Firewall;
 import dev.skein.host.net.IpForwarding;
+import dev.skein.host.net.Ipv6Forwarding;
 import dev.skein.host.net.Netlink;
 import dev.skein.host.net.NetworkChanges;
 import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.SandboxRecord;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -20,10 +24,17 @@ import org.jspecify.annotations.Nullable;
 /// once, so nodes that share a namespace never use the same address.
 public final class Uplinks {
 
-  public static final String PREFIX = "skt";
+  public static final String PREFIX = Firewall.TASKS;
 
   /// Link-local, so it collides with no routed network, and away from the clouds' services.
-  public static final String RANGE = "169.254.64.0/18";
+  public static final String RANGE = Firewall.TASK_RANGE;
+
+  /// Site-local, which no network uses any more. With such a source, programs still prefer IPv4 for
+  /// a server that has both; with a unique local one they would not.
+  private static final String IPV6_PREFIX = "fec0:0:0:534b::";
+
+  private static final InetAddress IPV6_GATEWAY = IpArguments.address("fe80::1");
+  private static final int IPV6_MTU_MIN = 1280;
 
   /// The link group of tasks on the network `bridge`, which reach each other.
   static final int BRIDGED = 0x534b01;
@@ -46,13 +57,28 @@ public final class Uplinks {
   /// 0 when unknown. Finding it lists all links of the host.
   private int mtu;
 
+  /// Whether the node had IPv6 when [#routed] last looked.
+  private boolean hasIpv6;
+
   Uplinks(Underlay node) {
     this.node = node;
-    changes = new NetworkChanges(node.host(), NetworkChanges.ROUTES);
+    changes = new NetworkChanges(node.host(), NetworkChanges.ALL_ROUTES);
   }
 
   static String address(int number) {
     return "169.254.%d.%d".formatted(64 + number / 256, number % 256);
+  }
+
+  static String ipv6Address(int number) {
+    return IPV6_PREFIX + Integer.toHexString(number);
+  }
+
+  /// Whether the task's connections to IPv6 addresses would leave through its uplink.
+  private static boolean takesIpv6(SandboxRecord record) {
+    return record.getUplink() != 0
+        && leadsOut(record)
+        && !record.hasGuest()
+        && LanLinks.leading(record).isEmpty();
   }
 
   /// The uplink's name in the task's namespace.
@@ -113,12 +139,37 @@ public final class Uplinks {
   Set<String> routed() throws IOException {
     if (changes.any() || routed == null) {
       routed = null;
-      routed =
-          IpArguments.rows(node.host().run("ip", "-json", "route", "show", "root", RANGE)).stream()
-              .map(route -> IpArguments.text(route, "dst"))
-              .collect(Collectors.toSet());
+      hasIpv6 = nodeHasIpv6();
+      var found = new HashSet<>(routes("-4", RANGE));
+      if (hasIpv6) {
+        found.addAll(routes("-6", IPV6_PREFIX + "/64"));
+      }
+      routed = found;
     }
     return routed;
+  }
+
+  private List<String> routes(String family, String range) throws IOException {
+    return IpArguments.rows(node.host().run("ip", family, "-json", "route", "show", "root", range))
+        .stream()
+        .map(route -> IpArguments.text(route, "dst"))
+        .toList();
+  }
+
+  private boolean nodeHasIpv6() throws IOException {
+    return Ipv6Forwarding.isUseful(node.host()) && mtu() >= IPV6_MTU_MIN;
+  }
+
+  private int mtu() throws IOException {
+    if (mtu == 0) {
+      mtu = node.mtu();
+    }
+    return mtu;
+  }
+
+  /// Whether a task can have IPv6 on its uplink, as [#routed] last found the node.
+  boolean needsIpv6(SandboxRecord record) {
+    return hasIpv6 && takesIpv6(record);
   }
 
   /// Closes the socket that [#routed] has opened.
@@ -133,16 +184,17 @@ public final class Uplinks {
     var inner = innerName(record);
     var address = IpArguments.address(address(record.getUplink()));
     var gateway = IpArguments.address(GATEWAY);
-    if (mtu == 0) {
-      mtu = node.mtu();
-    }
     try (var host = new Netlink(node.host());
         var task = new Netlink(sandbox.namespace())) {
-      if (!task.has(inner)) {
-        host.addVeth(outer, Networks.mac(GATEWAY), mtu, inner, sandbox.namespace());
+      var isNew = !task.has(inner);
+      if (isNew) {
+        host.addVeth(outer, Networks.mac(GATEWAY), mtu(), inner, sandbox.namespace());
+      }
+      if (isNew || !takesIpv6(record)) {
+        sandbox.namespace().disableIpv6(inner);
+        node.host().disableIpv6(outer);
       }
       task.address(inner, address, 32);
-      sandbox.namespace().disableIpv6(inner);
       task.raise(inner);
       if (LanLinks.leading(record).isPresent()) {
         task.route(inner, gateway, 32, null);
@@ -154,7 +206,6 @@ public final class Uplinks {
       ReturnPath.route(sandbox);
       IpForwarding.require(node.host());
       node.host().sysctl("net.ipv4.conf." + outer + ".route_localnet", "1");
-      node.host().disableIpv6(outer);
       host.address(outer, gateway, 32);
       host.setGroup(outer, record.getBridged() ? BRIDGED : leadsOut(record) ? OUTBOUND : INTERNAL);
       host.raise(outer);
@@ -163,6 +214,38 @@ public final class Uplinks {
         host.route(outer, IpArguments.address(further), 32, null);
       }
       host.route(outer, address, 32, null);
+    }
+  }
+
+  /// Adds IPv6 to a complete uplink, if the node has it. The node's route comes last here too.
+  void plugIpv6(NetworkSandbox sandbox) throws IOException {
+    var record = sandbox.record();
+    if (!takesIpv6(record) || !nodeHasIpv6()) {
+      return;
+    }
+    var outer = PREFIX + record.getUplink();
+    var inner = innerName(record);
+    var address = IpArguments.address(ipv6Address(record.getUplink()));
+    Ipv6Forwarding.require(node.host());
+    try (var host = new Netlink(node.host());
+        var task = new Netlink(sandbox.namespace())) {
+      // A task is no router for its node.
+      var settings = "net.ipv6.conf." + outer;
+      node.host()
+          .sysctl(
+              Map.of(
+                  settings + ".accept_ra", "0",
+                  settings + ".accept_redirects", "0",
+                  settings + ".addr_gen_mode", "1"));
+      node.host().sysctl(settings + ".disable_ipv6", "0");
+      host.address(outer, IPV6_GATEWAY, 64);
+      // The task's own sysctl may have turned IPv6 off.
+      if (sandbox.namespace().setting("net.ipv6.conf.all.disable_ipv6").equals("0")) {
+        sandbox.namespace().sysctl("net.ipv6.conf." + inner + ".disable_ipv6", "0");
+        task.address(inner, address, 128);
+        task.routeAll(inner, IPV6_GATEWAY, address);
+      }
+      host.route(outer, address, 128, null);
     }
   }
 }

@@ -23,6 +23,7 @@ import dev.skein.proto.v1.NodeAilment;
 import dev.skein.proto.v1.NodeBoot;
 import dev.skein.proto.v1.NodeChecks;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.NodeFirewall.PortSpan;
 import dev.skein.proto.v1.NodeInterface;
 import dev.skein.proto.v1.NodePart;
 import dev.skein.proto.v1.NodeTunnel;
@@ -57,6 +58,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
   private static final int FORMER_NODES = 8;
   private static final int LISTENING_PORTS = 8;
   private static final int PEERS = 16;
+  private static final int PORT_SPANS = 256;
   private static final int WIREGUARD_KEY_BYTES = 32;
 
   // ---- Node descriptions
@@ -116,6 +118,13 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     if (told.hasTunnel()) {
       taken.setTunnel(tunnel(told.getTunnel()));
     }
+    if (told.hasFirewall()) {
+      taken
+          .getFirewallBuilder()
+          .addAllBypassed(spans(told.getFirewall().getBypassedList()))
+          .addAllDecidedTargets(spans(told.getFirewall().getDecidedTargetsList()))
+          .setForbidden(told.getFirewall().getForbidden());
+    }
     if (told.hasBoot()) {
       taken.setBoot(boot(told.getBoot()));
     }
@@ -167,6 +176,20 @@ record NodeReportSanitizer(ReportSanitizer intake) {
         .filter(each -> NumericAddress.parse(each).isPresent())
         .distinct()
         .limit(PEERS)
+        .toList();
+  }
+
+  private static List<PortSpan> spans(List<PortSpan> told) {
+    return told.stream()
+        .filter(span -> span.getProtocol().matches("tcp|udp|sctp"))
+        .limit(PORT_SPANS)
+        .map(
+            span ->
+                PortSpan.newBuilder()
+                    .setProtocol(span.getProtocol())
+                    .setFirst(span.getFirst())
+                    .setLast(span.getLast())
+                    .build())
         .toList();
   }
 

@@ -1,0 +1,164 @@
+package dev.skein.overlay.wiring;
+
+import dev.skein.common.net.NumericAddress;
+import dev.skein.host.net.Firewall;
+import dev.skein.host.net.FirewallListing;
+import dev.skein.host.net.filter.FilterChain;
+import dev.skein.host.process.KernelText;
+import dev.skein.overlay.table.NetworkTable;
+import dev.skein.overlay.wiring.RefusalRules.Client;
+import dev.skein.proto.v1.NodeFirewall;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.util.Collection;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/// Follows the host's firewall, and keeps [RefusalRules] in the kernel. Their tables exist only while
+/// they refuse something, and stay while the daemon is stopped. Thread-safe.
+public final class PortGuard {
+
+  /// Reserved for documentation, so no rule means it.
+  static final InetAddress STRANGER = InetAddress.ofLiteral("198.51.100.199");
+
+  /// Each kind has its own table, because a starting daemon learns them at different times.
+  public enum Kind {
+    /// The ports that the routing mesh serves.
+    MESH,
+    /// Those that the node translates for its tasks.
+    TASKS
+  }
+
+  private final Underlay node;
+  private final Supplier<NetworkTable> table;
+  private final EnumMap<Kind, Part> parts = new EnumMap<>(Kind.class);
+
+  private volatile boolean strict;
+  private volatile NodeFirewall report = NodeFirewall.getDefaultInstance();
+  private List<FilterChain> firewall = List.of();
+
+  /// The packet filter's version before it was listed; null before the first listing.
+  private @Nullable Object listed;
+
+  private static final class Part {
+    final StaticNftTable rules;
+    List<OpenPort> ports = List.of();
+    Set<RefusalRules.Doubt> doubts = Set.of();
+
+    /// All that the rules in the kernel depend on.
+    List<Object> applied = List.of();
+
+    Part(StaticNftTable rules) {
+      this.rules = rules;
+    }
+  }
+
+  PortGuard(Underlay node, Supplier<NetworkTable> table) {
+    this.node = node;
+    this.table = table;
+  }
+
+  /// Keeps every port closed that the firewall refuses by default. Call it before all else.
+  public void forbidBypass() {
+    strict = true;
+  }
+
+  /// Sets the ports of a kind. Blocks until the kernel guards them.
+  public synchronized void set(Kind kind, Collection<OpenPort> ports) throws IOException {
+    var part = part(kind);
+    part.ports = ports.stream().filter(OpenPort::isRemote).distinct().toList();
+    if (listed == null && !part.ports.isEmpty()) {
+      list();
+    }
+    apply(part, false);
+  }
+
+  private Part part(Kind kind) {
+    var name = "skein_%s_%s_refusals".formatted(node.tag(), kind == Kind.MESH ? "mesh" : "tasks");
+    return parts.computeIfAbsent(kind, _ -> new Part(new StaticNftTable(node.host(), name)));
+  }
+
+  /// Follows the firewall and restores the rules. Starts no program unless a table has changed.
+  public synchronized void repair() throws IOException {
+    if (!node.address().isLoopbackAddress()
+        || parts.values().stream().anyMatch(part -> !part.ports.isEmpty())) {
+      list();
+      for (var part : parts.values()) {
+        apply(part, true);
+      }
+    }
+  }
+
+  private void list() throws IOException {
+    var version = Firewall.version(node.host());
+    if (!version.equals(listed)) {
+      var now = FirewallListing.of(node.host(), Set.of("input", "forward"));
+      if (!now.equals(firewall)) {
+        var found = FirewallReport.of(now, new Client(outerLink(), STRANGER, node.address()));
+        report = found.setForbidden(strict).build();
+        firewall = now;
+      }
+      listed = version;
+    }
+  }
+
+  /// The link of the default route, or else that of the node's address.
+  String outerLink() throws IOException {
+    return node.host()
+        .call(
+            () -> {
+              var own = NetworkInterface.getByInetAddress(node.address());
+              return KernelText.contents("/proc/thread-self/net/route")
+                  .lines()
+                  .filter(line -> line.matches("\\S+\t0{8}\t(\\S+\t){5}0{8}\t.*"))
+                  .map(line -> line.substring(0, line.indexOf('\t')))
+                  .findFirst()
+                  .orElse(own == null ? "" : own.getName());
+            });
+  }
+
+  private void apply(Part part, boolean check) throws IOException {
+    var peers = table.get().peers();
+    var inputs = List.<Object>of(firewall, part.ports, peers);
+    if (inputs.equals(part.applied)) {
+      if (check) {
+        part.rules.restore();
+      }
+      return;
+    }
+    var nodes =
+        peers.values().stream()
+            .flatMap(peer -> Stream.of(peer.getAddr(), peer.getAdvertiseAddr()))
+            .flatMap(text -> NumericAddress.parse(text).stream());
+    var wanted = new RefusalRules(firewall, part.ports, nodes.toList(), strict);
+    part.applied = List.of();
+    if (wanted.chains().isEmpty()) {
+      part.rules.deleteIfPresent();
+    } else {
+      part.rules.repair(wanted.chains());
+    }
+    part.doubts = wanted.doubts();
+    part.applied = inputs;
+  }
+
+  /// For the node's description; empty if publishing bypasses nothing. Does not block.
+  public Optional<NodeFirewall> report() {
+    return Optional.of(report).filter(each -> each.getBypassedCount() > 0);
+  }
+
+  /// Names the rules that are not understood, and so may let clients past a refusal.
+  public synchronized List<String> doubts(int countMax) {
+    return parts.values().stream()
+        .flatMap(part -> part.doubts.stream())
+        .distinct()
+        .limit(countMax)
+        .map(doubt -> FirewallListing.describe(node.host(), doubt.base(), doubt.rule()))
+        .toList();
+  }
+}

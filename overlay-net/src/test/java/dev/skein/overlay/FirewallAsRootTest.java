@@ -1,0 +1,287 @@
+package dev.skein.overlay;
+
+import static dev.skein.overlay.Hosts.STRANGER;
+import static dev.skein.overlay.Hosts.await;
+import static dev.skein.overlay.Hosts.get;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import dev.skein.host.file.FileTree;
+import dev.skein.host.net.Namespace;
+import dev.skein.overlay.AttachRequest.Mode;
+import dev.skein.overlay.Hosts.Host;
+import dev.skein.overlay.wiring.OpenPort;
+import dev.skein.proto.v1.Diagnosis.Finding;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Protocol;
+import dev.skein.proto.v1.PublishMode;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/// Tasks beside the firewalls of other programs. The hosts' clock stands still, so each repair
+/// follows the kernel's notice.
+@Tag("root")
+@SuppressWarnings("NullAway.Init")
+final class FirewallAsRootTest {
+  private static final Path UFW = Path.of("/var/cache/skein-tests/ufw");
+
+  /// Runs the unpacked ufw with its own files in place of the machine's.
+  private static final String WITH_UFW =
+      """
+      ufw=$0 own=$1
+      shift
+      if [ ! -d "$own" ]; then
+        mkdir -p "$own/lib"
+        cp -a "$ufw/etc" "$own"
+        cp "$ufw"/usr/share/ufw/iptables/*.rules "$ufw/usr/share/ufw/ufw.conf" "$own/etc/ufw"
+        sed -i 's/^IPT_SYSCTL=.*/IPT_SYSCTL=/; s/^IPV6=.*/IPV6=no/' "$own/etc/default/ufw"
+        cp -a "$ufw/lib/ufw" "$ufw/usr/lib/python3" "$own/lib"
+      fi
+      mount -t overlay none -o "lowerdir=$own/etc:/etc" /etc
+      mount --bind "$own/etc/ufw" /etc/ufw
+      mount -t overlay none -o "lowerdir=$own/lib:/usr/lib" /usr/lib
+      mount -t tmpfs none /run
+      exec /usr/bin/python3 "$ufw/usr/sbin/ufw" "$@"
+      """;
+
+  private static final String OTHER_CLIENT = "192.0.2.253";
+
+  @RegisterExtension final Hosts hosts = new Hosts();
+  private Host host;
+
+  @BeforeEach
+  void start() throws IOException {
+    host = hosts.host();
+    hosts.serve(hosts.wire, "world");
+    hosts.wire.ip(List.of("address add " + OTHER_CLIENT + "/24 dev br0"));
+    hosts.publish();
+  }
+
+  /// A task that listens on port 80, which the node publishes as 5433.
+  private Namespace database() throws IOException {
+    var port =
+        PortConfig.newBuilder()
+            .setProtocol(Protocol.PROTOCOL_TCP)
+            .setPublishedPort(5433)
+            .setTargetPort(80)
+            .setPublishMode(PublishMode.PUBLISH_MODE_HOST);
+    return hosts.serve(host.attach("db", Mode.BRIDGE, List.of(), port.build()), "db");
+  }
+
+  /// A socket at 6433, as the mesh's proxy has for a replica with the port 80 on any node.
+  private void proxy() throws IOException {
+    hosts.closeLater(
+        host.own().call(() -> ServerSocketChannel.open().bind(new InetSocketAddress(6433), 999)));
+    host.networks.guardMesh(List.of(new OpenPort("tcp", 6433, 6433, 80, Set.of(), false)));
+  }
+
+  private boolean isOpen(String client, int port) throws IOException {
+    var socket = hosts.wire.call(() -> SocketChannel.open().socket());
+    try (socket) {
+      socket.bind(new InetSocketAddress(client, 0));
+      socket.connect(new InetSocketAddress(host.address(), port), 300);
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
+  }
+
+  private void run(String lines) throws IOException {
+    for (var line : lines.split(";", -1)) {
+      host.own().run(line.strip().split(" "));
+    }
+  }
+
+  private void ufw(String words) throws IOException {
+    var files = hosts.directory.resolve("ufw");
+    if (!Files.exists(files)) {
+      hosts.closeLater(() -> FileTree.delete(files));
+    }
+    var command = new ArrayList<>(List.of("unshare", "--mount", "sh", "-ec", WITH_UFW));
+    command.addAll(List.of(UFW.toString(), files.toString()));
+    command.addAll(List.of(words.split(" ")));
+    host.own().run(command.toArray(String[]::new));
+  }
+
+  @Test
+  @Tag("slow")
+  void theRealUfwClosesAPortByEitherNumberAndLetsTasksOut() throws IOException {
+    assumeTrue(Files.exists(UFW), "needs ufw from tools/install-packages");
+    var task = database();
+    ufw("default reject routed");
+    ufw("--force enable");
+    await("the port", () -> isOpen(STRANGER, 5433));
+    assertThat(get(task, STRANGER)).startsWith("world");
+    assertThat(host.networks.probeFirewall()).hasSize(2).allMatch(Finding::getPassed);
+
+    for (var port : List.of("5433", "80/tcp")) {
+      ufw("route deny " + port);
+      await("the refusal of " + port, () -> !isOpen(STRANGER, 5433));
+      ufw("route delete deny " + port);
+      await("the port", () -> isOpen(STRANGER, 5433));
+    }
+    assertThat(host.own().run("nft", "list tables")).doesNotContain("refusals");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "iptables-nft, -p tcp -m multiport --dports 5433:6433",
+    "iptables-nft, -i eth0 -p tcp --dport 80",
+    "iptables-nft, -p tcp -m conntrack --ctorigdstport 5433:6433 --ctdir ORIGINAL",
+    "iptables-nft, -i eth+",
+    "iptables-legacy, -p tcp --dport 5000:7000"
+  })
+  void aRefusalInDockerUserHoldsWithItsException(String program, String match) throws IOException {
+    run(
+        """
+        %1$s -w -N DOCKER-USER; %1$s -w -P FORWARD DROP; %1$s -w -A FORWARD -j DOCKER-USER;
+        %1$s -w -A DOCKER-USER -s %3$s -j RETURN; %1$s -w -A DOCKER-USER %2$s -j DROP\
+        """
+            .formatted(program, match, OTHER_CLIENT));
+    hosts.pass(NodeNetworks.REPAIR_PERIOD);
+    database();
+    proxy();
+
+    for (var port : List.of(5433, 6433)) {
+      await("the exception", () -> isOpen(OTHER_CLIENT, port));
+      assertThat(isOpen(STRANGER, port)).as("port %d", port).isFalse();
+    }
+  }
+
+  @Test
+  void aNativeRefusalHoldsAndRulesAboutOtherThingsCloseNothing() throws IOException {
+    database();
+    proxy();
+    host.own()
+        .nft(
+            """
+            table inet wall {
+              set friends { type ipv4_addr; flags interval; elements = { 192.0.2.250-192.0.2.253 }; }
+              chain forward { type filter hook forward priority 0; policy drop;
+                ct state vmap { established : accept, invalid : drop }
+                ip daddr 192.0.2.0/24 drop
+                oifname "docker0" drop
+                udp dport 5433 drop
+                ip saddr @friends accept
+                iifname { "eth0", "eth1" } tcp dport { 22, 6433 } reject
+              }
+            }\
+            """);
+
+    await("the refusal", () -> !isOpen(STRANGER, 6433));
+    await("the exception", () -> isOpen(OTHER_CLIENT, 6433));
+    await("the other port", () -> isOpen(STRANGER, 5433));
+    host.own().nft("insert rule inet wall forward limit rate 1/hour accept");
+    await(
+        "the doctor's warning",
+        () -> host.networks.probeFirewall().toString().contains("limit rate 1/hour"));
+  }
+
+  @Test
+  void aRefusalThatIsAppendedLaterComesBeforeOurRules() throws IOException {
+    run("iptables-nft -P FORWARD DROP");
+    var task = database();
+    assertThat(get(task, STRANGER)).startsWith("world");
+
+    run("iptables-nft -A FORWARD -d " + STRANGER + " -j DROP");
+
+    await("the refusal", () -> Hosts.isCutOff(task, STRANGER));
+    assertThat(host.own().run("iptables-nft", "-S", "FORWARD")).containsOnlyOnce("-i skt+");
+  }
+
+  @Test
+  void theSettingKeepsAPortClosedUntilARuleAcceptsItAndTheManagersLearnWhich() throws IOException {
+    host.networks.forbidFirewallBypass();
+    run("iptables-nft -P FORWARD DROP; iptables-nft -P INPUT DROP");
+    hosts.pass(NodeNetworks.REPAIR_PERIOD);
+    var task = database();
+    assertThat(get(task, STRANGER)).startsWith("world");
+    assertThat(isOpen(STRANGER, 5433)).isFalse();
+
+    run("iptables-nft -A INPUT -p tcp --dport 5433 -j ACCEPT");
+    await("the port", () -> isOpen(STRANGER, 5433));
+    run("iptables-nft -F INPUT; iptables-nft -A INPUT -p tcp --dport 80 -j ACCEPT");
+    await("the default", () -> !isOpen(STRANGER, 5433));
+    run("iptables-nft -A FORWARD -p tcp --dport 5433 -j ACCEPT");
+    await("the port", () -> isOpen(STRANGER, 5433));
+
+    hosts.publish();
+    var told = host.description().getFirewall();
+    assertThat(told.getForbidden()).isTrue();
+    assertThat(told.getBypassedList())
+        .map(span -> span.getProtocol() + " " + span.getFirst() + "-" + span.getLast())
+        .containsExactly("tcp 1-79", "tcp 81-5432", "tcp 5434-65535", "udp 1-65535", "sctp 1-65535");
+    assertThat(told.getDecidedTargetsList()).map(span -> span.getFirst()).containsExactly(5433);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"iptables-nft", "iptables-legacy"})
+  void tasksWorkBehindChainsThatEndWithARefusal(String program) throws IOException {
+    run(
+        """
+        @ -A INPUT -j REJECT; @ -A FORWARD -p tcp -j REJECT --reject-with tcp-reset;
+        @ -A FORWARD -j REJECT; @ -N Services; @ -A OUTPUT -d 169.254.0.0/16 -j Services;
+        @ -A Services -d 169.254.0.0/16 -p tcp -j REJECT; @ -A OUTPUT -j DROP\
+        """
+            .replace("@", program + " -w"));
+    var before = host.own().run(program, "-w", "-S");
+
+    var task = database();
+
+    assertThat(get(task, STRANGER)).startsWith("world");
+    assertThat(get(hosts.wire, host.address(), 5433)).startsWith("db");
+    assertThat(get(host.own(), host.address(), 5433)).startsWith("db");
+    assertThat(host.networks.probeFirewall()).hasSize(2).allMatch(Finding::getPassed);
+    host.leave();
+    assertThat(host.own().run(program, "-w", "-S")).isEqualTo(before);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          iptables-nft -N DOCKER-USER; iptables-nft -A FORWARD -j DOCKER-USER; iptables-nft -A DOCKER-USER -j DROP | tasks reach nothing beyond the node: the rule "-A DOCKER-USER -j DROP" of chain DOCKER-USER in table ip filter
+          iptables-legacy -w -A OUTPUT -o sk+ -j REJECT | can't connect to its tasks: the rule "-A OUTPUT -o sk+ -j REJECT --reject-with icmp-port-unreachable" of chain OUTPUT in table ip filter of iptables-legacy
+          iptables-nft -t raw -A PREROUTING -s 169.254.0.0/16 -j DROP | of chain PREROUTING in table ip raw
+          """)
+  void theDoctorNamesTheRuleThatStopsATask(String rules, String detail) throws IOException {
+    run(rules);
+
+    assertThat(host.networks.probeFirewall())
+        .filteredOn(finding -> !finding.getPassed())
+        .anyMatch(finding -> finding.getDetail().contains(detail));
+    await("the removal", () -> !host.own().run("nft", "list ruleset").contains("skein"));
+  }
+
+  @Test
+  void theDoctorsPacketStaysOnTheNodeAndANativeRuleIsNamed() throws IOException {
+    host.own().ip(List.of("route add default via " + STRANGER));
+    hosts.wire.nft(
+        "table ip seen { chain c { type filter hook prerouting priority 0; counter; }; }");
+    assertThat(host.networks.probeFirewall()).hasSize(2).allMatch(Finding::getPassed);
+    assertThat(hosts.wire.run("nft", "list ruleset")).contains("packets 0 ");
+
+    host.own()
+        .nft(
+            "table inet wall { chain out { type filter hook forward priority 0; oifname \"eth0\""
+                + " drop; }; }");
+
+    assertThat(host.networks.probeFirewall().getLast().getDetail())
+        .contains("the rule \"oifname \"eth0\" drop # handle", "chain out in table inet wall");
+  }
+}

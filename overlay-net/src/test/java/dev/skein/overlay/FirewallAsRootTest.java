@@ -53,6 +53,7 @@ final class FirewallAsRootTest {
       fi
       mount -t overlay none -o "lowerdir=$own/etc:/etc" /etc
       mount --bind "$own/etc/ufw" /etc/ufw
+      mount --bind "$own/etc/default" /etc/default
       mount -t overlay none -o "lowerdir=$own/lib:/usr/lib" /usr/lib
       mount -t tmpfs none /run
       exec /usr/bin/python3 "$ufw/usr/sbin/ufw" "$@"
@@ -278,10 +279,10 @@ final class FirewallAsRootTest {
 
     host.own()
         .nft(
-            "table inet wall { chain out { type filter hook forward priority 0; oifname \"eth0\""
+            "table inet wall { chain leaving { type filter hook forward priority 0; oifname \"eth0\""
                 + " drop; }; }");
 
     assertThat(host.networks.probeFirewall().getLast().getDetail())
-        .contains("the rule \"oifname \"eth0\" drop # handle", "chain out in table inet wall");
+        .contains("the rule \"oifname \"eth0\" drop # handle", "chain leaving in table inet wall");
   }
 }

@@ -133,12 +133,12 @@ final class TrafficAsRootTest {
     gate.nft(
         """
         table inet own {
-          chain in {
+          chain arriving {
             type nat hook prerouting priority -100
             tcp dport 82 dnat ip to 10.0.1.9
             meta l4proto { tcp, udp } th dport 81 dnat ip6 to [fd00:1::9]:80
           }
-          chain out { type nat hook postrouting priority 100; oifname eth0 masquerade; }
+          chain leaving { type nat hook postrouting priority 100; oifname eth0 masquerade; }
         }
         """);
 

@@ -353,7 +353,7 @@ class TunnelAsRootTest {
     assertThat(allowed(left)).contains("(none)");
 
     rightRouter.nft(
-        "table ip open { chain in { type nat hook prerouting priority -100; iifname eth0 udp dport"
+        "table ip open { chain arriving { type nat hook prerouting priority -100; iifname eth0 udp dport"
             + " 2377 dnat to 10.9.0.2; }; }");
     rightRouter.nft("flush chain ip nat input");
     ends.await(
@@ -424,7 +424,7 @@ class TunnelAsRootTest {
     router.nft(
         """
         table ip nat {
-          chain out { type nat hook postrouting priority 100; oifname eth0 masquerade random; }
+          chain leaving { type nat hook postrouting priority 100; oifname eth0 masquerade random; }
           chain input { type filter hook input priority 0; drop; }
         }\
         """);
@@ -446,7 +446,7 @@ class TunnelAsRootTest {
       rules.append("@nh,%d,32 0x504c4149 counter name seen\n".formatted((offset - 60) * 8));
     }
     hosts.wire.nft(
-        "flush ruleset\ntable bridge wire { counter seen {}\nchain count { type filter hook prerouting priority 0;\n%s}\n}"
+        "flush ruleset\ntable bridge wire { counter seen {}\nchain counting { type filter hook prerouting priority 0;\n%s}\n}"
             .formatted(rules));
   }
 

@@ -95,7 +95,7 @@ final class KernelTestbed implements AutoCloseable {
           table ip other {
             chain tasks { }
             chain pre { type nat hook prerouting priority -90; jump tasks; }
-            chain out { type nat hook output priority -90; jump tasks; }
+            chain leaving { type nat hook output priority -90; jump tasks; }
             chain forward { type filter hook forward priority 0; policy drop; iifname "skt*" accept; oifname "skt*" accept; }
           }
           """);

@@ -2,7 +2,7 @@ package dev.skein.manager.stack;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.admission.Rejection;
+import dev.skein.manager.rpc.Rejection;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 

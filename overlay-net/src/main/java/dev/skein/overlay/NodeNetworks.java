@@ -148,8 +148,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
       left.recover();
       left.remove();
     }
-    new NetworkErrors()
-        .attempt(REFUSALS, () -> left.guard().set(PortGuard.Kind.MESH, List.of()));
+    new NetworkErrors().attempt(REFUSALS, () -> left.guard().set(PortGuard.Kind.MESH, List.of()));
   }
 
   /// Answers names from the earlier daemon's table. [#start] does that too, but later.
@@ -266,14 +265,19 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     var refusals = Finding.newBuilder().setCheck("firewall");
     var error = errors.all().get(REFUSALS);
     if (error != null) {
-      findings.add(refusals.setDetail("its refusals may not hold for published ports: " + error).build());
+      findings.add(
+          refusals.setDetail("its refusals may not hold for published ports: " + error).build());
     }
     for (var rule : fabric.guard().doubts(DOUBTS_MAX)) {
       var detail =
           "Skein does not understand %s, so a later refusal may not hold for a published port."
               + " Put the refusal first, or name addresses, links and ports only.";
       findings.add(
-          refusals.setSeverity(Severity.SEVERITY_WARNING).setAdvisory(true).setDetail(detail.formatted(rule)).build());
+          refusals
+              .setSeverity(Severity.SEVERITY_WARNING)
+              .setAdvisory(true)
+              .setDetail(detail.formatted(rule))
+              .build());
     }
     return findings;
   }

@@ -225,7 +225,8 @@ final class FirewallAsRootTest {
     assertThat(told.getForbidden()).isTrue();
     assertThat(told.getBypassedList())
         .map(span -> span.getProtocol() + " " + span.getFirst() + "-" + span.getLast())
-        .containsExactly("tcp 1-79", "tcp 81-5432", "tcp 5434-65535", "udp 1-65535", "sctp 1-65535");
+        .containsExactly(
+            "tcp 1-79", "tcp 81-5432", "tcp 5434-65535", "udp 1-65535", "sctp 1-65535");
     assertThat(told.getDecidedTargetsList()).map(span -> span.getFirst()).containsExactly(5433);
   }
 
@@ -279,8 +280,8 @@ final class FirewallAsRootTest {
 
     host.own()
         .nft(
-            "table inet wall { chain leaving { type filter hook forward priority 0; oifname \"eth0\""
-                + " drop; }; }");
+            "table inet wall { chain leaving { type filter hook forward priority 0; oifname"
+                + " \"eth0\" drop; }; }");
 
     assertThat(host.networks.probeFirewall().getLast().getDetail())
         .contains("the rule \"oifname \"eth0\" drop # handle", "chain leaving in table inet wall");

@@ -74,8 +74,8 @@ final class GuestAsRootTest {
     guest.ip(
         List.of("address add 10.0.1.77/32 dev eth0", "route add 10.0.1.3 dev eth0 src 10.0.1.77"));
     web.nft(
-        "add table ip seen { chain arriving { type filter hook input priority 0; ip saddr { 10.0.2.3,"
-            + " 10.0.1.77 } counter; }; }");
+        "add table ip seen { chain arriving { type filter hook input priority 0; ip saddr {"
+            + " 10.0.2.3, 10.0.1.77 } counter; }; }");
     assertThat(isCutOff(db, "10.0.1.3")).isTrue();
     assertThat(isCutOff(guest, "10.0.1.3")).isTrue();
     assertThat(web.run("nft", "list table ip seen")).contains("packets 0 ");

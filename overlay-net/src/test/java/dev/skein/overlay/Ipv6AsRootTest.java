@@ -25,7 +25,8 @@ final class Ipv6AsRootTest {
 
   private void connect(Host host) throws IOException {
     hosts.wire.ip(
-        List.of("address add " + WORLD + "/64 dev br0 nodad", "address add fe80::fe/64 dev br0 nodad"));
+        List.of(
+            "address add " + WORLD + "/64 dev br0 nodad", "address add fe80::fe/64 dev br0 nodad"));
     host.own().ip(List.of("address add 2001:db8::1/64 dev eth0 nodad"));
     hosts.serve(hosts.wire, "world");
   }
@@ -65,7 +66,8 @@ final class Ipv6AsRootTest {
             "address add 2001:db8:1::2/64 dev eth0 nodad",
             "route add default via 2001:db8:1::1"));
     hosts.wire.ip(
-        List.of("route add 2001:db8:1::/64 via 2001:db8::1", "route add fec0::/10 via 2001:db8::1"));
+        List.of(
+            "route add 2001:db8:1::/64 via 2001:db8::1", "route add fec0::/10 via 2001:db8::1"));
     await(
         "the router",
         () -> {

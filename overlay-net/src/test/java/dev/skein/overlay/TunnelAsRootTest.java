@@ -290,7 +290,8 @@ class TunnelAsRootTest {
         List.of(
             deleteRules(family),
             // An earlier release has left this rule.
-            "ip %1$s rule add pref 99 nop protocol 83; ip %1$s rule delete pref 99".formatted(family),
+            "ip %1$s rule add pref 99 nop protocol 83; ip %1$s rule delete pref 99"
+                .formatted(family),
             "ip " + family + " route flush table all protocol 83",
             "nft flush ruleset")) {
       try (var news = new NetworkChanges(host, NetworkChanges.ROUTING)) {
@@ -353,8 +354,8 @@ class TunnelAsRootTest {
     assertThat(allowed(left)).contains("(none)");
 
     rightRouter.nft(
-        "table ip open { chain arriving { type nat hook prerouting priority -100; iifname eth0 udp dport"
-            + " 2377 dnat to 10.9.0.2; }; }");
+        "table ip open { chain arriving { type nat hook prerouting priority -100; iifname eth0 udp"
+            + " dport 2377 dnat to 10.9.0.2; }; }");
     rightRouter.nft("flush chain ip nat input");
     ends.await(
         "the direct path",

@@ -23,7 +23,8 @@ final class MeshPorts {
     var targets = new HashMap<PortKey, Integer>();
     for (var service : services) {
       for (var port : service.getPortsList()) {
-        targets.put(new PortKey(port.getPublishedPort(), Ports.protocol(port)), port.getTargetPort());
+        targets.put(
+            new PortKey(port.getPublishedPort(), Ports.protocol(port)), port.getTargetPort());
       }
     }
     var open = new ArrayList<OpenPort>();

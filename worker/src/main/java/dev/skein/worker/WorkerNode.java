@@ -163,7 +163,8 @@ public final class WorkerNode implements AutoCloseable {
     volumes = new NodeVolumes(config, transfers, runtimes, migrator, leader);
     var mesh = NodeMesh.open(config, networks, blocking);
     ingress =
-        new NodeIngress(mesh, address, tunnel, networks, routingStore, agent, blocking, this::noteUnserved);
+        new NodeIngress(
+            mesh, address, tunnel, networks, routingStore, agent, blocking, this::noteUnserved);
     floating =
         new NodeFloatingAddress(
             Namespace.HOST,

@@ -9,8 +9,9 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /// Lets the traffic of our links pass other programs' chains. A packet must pass every table, so a
-/// rule in our own can't overrule Docker's `FORWARD DROP` or firewalld. Our rules go into each chain
-/// that refuses by default, and stay behind the administrator's rules, just before that default.
+/// rule in our own can't overrule Docker's `FORWARD DROP` or firewalld. Our rules go into each
+/// chain that refuses by default, and stay behind the administrator's rules, just before that
+/// default.
 ///
 /// Since version 2.2 firewalld lets nobody else write its table. Our links then join its zone
 /// `trusted`, until its next reload.
@@ -45,7 +46,8 @@ public final class Firewall {
   private static final Match TO_TASKS = new Match("ip daddr " + TASK_RANGE, "-d " + TASK_RANGE);
 
   private static final Pattern LEGACY_LINKS =
-      Pattern.compile("-A \\w+ -[io] (sk\\w+)\\+( -m mark --mark 0x%x)? -j ACCEPT".formatted(ADMITTED));
+      Pattern.compile(
+          "-A \\w+ -[io] (sk\\w+)\\+( -m mark --mark 0x%x)? -j ACCEPT".formatted(ADMITTED));
 
   /// The packets that one of our rules accepts, in the words of `nft` and of `iptables`.
   private record Match(String nft, String legacy) {
@@ -78,8 +80,8 @@ public final class Firewall {
     apply(host, prefix, List.of(prefix.equals(LAN_PORTS) ? lan : forwarding(prefix, false)));
   }
 
-  /// Like [#open] for [#TASKS], and also accepts what the host sends to tasks, and their packets for
-  /// the host that have the mark [#ADMITTED].
+  /// Like [#open] for [#TASKS], and also accepts what the host sends to tasks, and their packets
+  /// for the host that have the mark [#ADMITTED].
   public static void openTasks(Namespace host) throws IOException {
     apply(
         host,
@@ -115,7 +117,8 @@ public final class Firewall {
   public static void close(Namespace host, String prefix) throws IOException {
     var hooks = List.of(FORWARD, INPUT, OUTPUT);
     var chains =
-        apply(host, prefix, hooks.stream().map(hook -> new Opening(hook, true, List.of())).toList());
+        apply(
+            host, prefix, hooks.stream().map(hook -> new Opening(hook, true, List.of())).toList());
     if (chains.stream().anyMatch(Firewall::isFirewalld) && isTrusted(host, prefix)) {
       host.run("firewall-cmd", "--zone=trusted", "--remove-interface=" + prefix + "+");
     }
@@ -182,7 +185,8 @@ public final class Firewall {
     var mine = chain.rules().stream().filter(rule -> isFor(prefix, rule)).toList();
     if (isFirewalld(chain) && !wanted.isEmpty()) {
       // It accepts answers and output by itself.
-      var needed = chain.hook().equals(FORWARD) || (chain.hook().equals(INPUT) && !prefix.equals(TASKS));
+      var needed =
+          chain.hook().equals(FORWARD) || (chain.hook().equals(INPUT) && !prefix.equals(TASKS));
       if (mine.isEmpty() && needed) {
         openFirewalld(host, chain, prefix, wanted);
       }
@@ -217,7 +221,8 @@ public final class Firewall {
                   .formatted(name(chain), chain.rules().get(before.size()).handle());
       var script = new StringBuilder(accept(command, prefix, wanted));
       mine.forEach(
-          rule -> script.append("delete rule %s handle %d\n".formatted(name(chain), rule.handle())));
+          rule ->
+              script.append("delete rule %s handle %d\n".formatted(name(chain), rule.handle())));
       host.nft(script.toString());
     }
   }

@@ -181,7 +181,12 @@ public final class Netlink implements AutoCloseable {
   }
 
   private void route(
-      int table, String link, InetAddress to, int prefixLength, @Nullable InetAddress gateway, @Nullable InetAddress source)
+      int table,
+      String link,
+      InetAddress to,
+      int prefixLength,
+      @Nullable InetAddress gateway,
+      @Nullable InetAddress source)
       throws IOException {
     var scope = gateway == null ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
     var body =

@@ -72,7 +72,7 @@ public final class KernelMesh implements IngressMesh {
   private final KernelJobs jobs;
   private final DamageWatch damage;
 
-  /// Held during a repair, and taken before the lock of this.
+  /// The timer and the kernel's notices take turns at repairing.
   private final Object repairing = new Object();
 
   private final ConntrackSweeper sweeper;

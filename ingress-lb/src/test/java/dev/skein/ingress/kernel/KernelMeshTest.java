@@ -310,9 +310,14 @@ class KernelMeshTest {
       }
     }
     // A starting systemd-networkd would delete this rule of an earlier release.
-    host.ip(List.of("rule delete pref 90", "rule add pref 90 fwmark %1$d lookup %1$d".formatted(peer.mark())));
+    host.ip(
+        List.of(
+            "rule delete pref 90",
+            "rule add pref 90 fwmark %1$d lookup %1$d".formatted(peer.mark())));
     tunnel.ensure();
-    assertThat(host.run("ip", "-details", "rule", "show", "pref", "90")).hasLineCount(1).contains("proto kernel");
+    assertThat(host.run("ip", "-details", "rule", "show", "pref", "90"))
+        .hasLineCount(1)
+        .contains("proto kernel");
   }
 
   @Test

@@ -103,9 +103,7 @@ final class ServiceLosses {
               (port.getPublishedPort() == 0 ? "" : port.getPublishedPort() + ":")
                   + Ports.text(Ports.protocol(port), port.getTargetPort()),
               name,
-              AddressLists.limits(allow)
-                  ? "admits further addresses"
-                  : "becomes public"));
+              AddressLists.limits(allow) ? "admits further addresses" : "becomes public"));
     }
     if (!Networks.joins(was.getTaskTemplate(), Networks.HOST)
         && Networks.joins(is.getTaskTemplate(), Networks.HOST)) {

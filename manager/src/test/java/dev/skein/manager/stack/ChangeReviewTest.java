@@ -104,8 +104,7 @@ class ChangeReviewTest extends ReviewedStack {
     assertThat(deployed().getLossesList()).isEmpty();
 
     assertThat(lossesOf("db", it -> it.getEndpointSpecBuilder().getPortsBuilder(0).clearOptions()))
-        .containsExactly(
-            "port 5432:80/tcp of service db becomes public");
+        .containsExactly("port 5432:80/tcp of service db becomes public");
     assertThat(
             lossesOf(
                 "db",

@@ -45,7 +45,8 @@ class FirewallWarningsTest extends ReviewedStack {
     publish("db", 5433);
 
     assertThat(deployed().getWarningsList())
-        .anyMatch(it -> it.contains("Skein opens the firewall of wall1, wall2 for port 5433:80/tcp"))
+        .anyMatch(
+            it -> it.contains("Skein opens the firewall of wall1, wall2 for port 5433:80/tcp"))
         .anyMatch(it -> it.contains("the firewall of strict keeps port 5433:80/tcp closed"));
     assertThat(dryRun().answer().getWarningsList()).noneMatch(it -> it.contains("firewall"));
     assertThat(adding(8080, 81, "")).hasSize(2).allMatch(it -> it.contains("port 8080:81/tcp"));

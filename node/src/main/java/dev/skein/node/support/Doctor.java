@@ -34,8 +34,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Reports on this node and, on a manager, gathers the reports of all. It leaves nothing changed and waits
-/// for no quorum. Thread-safe.
+/// Reports on this node and, on a manager, gathers the reports of all. It leaves nothing changed
+/// and waits for no quorum. Thread-safe.
 public final class Doctor implements NodeDiagnostics {
   private static final Logger LOG = LoggerFactory.getLogger(Doctor.class);
   private static final Duration LEADER_LIMIT = Duration.ofSeconds(3);

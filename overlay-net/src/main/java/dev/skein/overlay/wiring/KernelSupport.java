@@ -46,7 +46,11 @@ public record KernelSupport(
             .or(() -> program("nft", "nftables"))
             .or(() -> program("nsenter", "util-linux"))
             .or(() -> link("veth", ""))
-            .or(() -> refusal("the rules for tasks", RULES + StaticNftTable.script("inet host", HostNftRules.sample())));
+            .or(
+                () ->
+                    refusal(
+                        "the rules for tasks",
+                        RULES + StaticNftTable.script("inet host", HostNftRules.sample())));
     var overlay =
         namespaces.or(() -> link("bridge", "")).or(() -> link("vxlan", "id 1 dstport 4789"));
     var tools =

@@ -20,8 +20,8 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Follows the host's firewall, and keeps [RefusalRules] in the kernel. Their tables exist only while
-/// they refuse something, and stay while the daemon is stopped. Thread-safe.
+/// Follows the host's firewall, and keeps [RefusalRules] in the kernel. Their tables exist only
+/// while they refuse something, and stay while the daemon is stopped. Thread-safe.
 public final class PortGuard {
 
   /// Reserved for documentation, so no rule means it.
@@ -92,6 +92,8 @@ public final class PortGuard {
       for (var part : parts.values()) {
         apply(part, true);
       }
+    } else {
+      listed = null;
     }
   }
 

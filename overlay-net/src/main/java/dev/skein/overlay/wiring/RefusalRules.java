@@ -24,10 +24,10 @@ import java.util.stream.Collectors;
 /// Makes the refusals of the host's firewall hold for the ports of tasks. Pure.
 ///
 /// A forward chain sees a client's packet only after its translation, so it has the target port, or
-/// the port of a task on another node, and it never sees the proxy's clients. These rules are a copy
-/// of such a chain that runs before the translation. In it, a condition about the destination port
-/// is a list of the ports whose published or target number meets it. The chain's default is left
-/// out, unless the daemon must not bypass it.
+/// the port of a task on another node, and it never sees the proxy's clients. These rules are a
+/// copy of such a chain that runs before the translation. In it, a condition about the destination
+/// port is a list of the ports whose published or target number meets it. The chain's default is
+/// left out, unless the daemon must not bypass it.
 final class RefusalRules {
 
   /// After conntrack, and before the translations.
@@ -83,7 +83,8 @@ final class RefusalRules {
   }
 
   /// The first packet of a connection to a port, as a chain would see it without the translation.
-  static Packet packet(FilterChain base, String protocol, int published, int target, Client client) {
+  static Packet packet(
+      FilterChain base, String protocol, int published, int target, Client client) {
     var forwarded = base.hook().equals("forward");
     var traits = new HashSet<>(Packet.FIRST);
     traits.add(forwarded ? "dnat" : "local");
@@ -267,7 +268,8 @@ final class RefusalRules {
                   .filter(value -> !field.startsWith("ip") || value.contains(":") != ipv4)
                   .map(value -> field.equals("iifname") ? "\"" + value + "\"" : value)
                   .map(value -> field + (condition.negated() ? " != " : " ") + value + " ");
-          var ways = condition.negated() ? List.of(each.collect(Collectors.joining())) : each.toList();
+          var ways =
+              condition.negated() ? List.of(each.collect(Collectors.joining())) : each.toList();
           matches = product(matches, ways);
         }
       }

@@ -123,8 +123,10 @@ public final class StaticNftTable {
     var script = new StringBuilder("add table " + table + "\n");
     chains.forEach(
         (name, chain) -> {
-          var hook = chain.hook.isEmpty() ? "" : "{ type %s; policy accept; }".formatted(chain.hook);
-          script.append("add chain %1$s %2$s %3$s\nflush chain %1$s %2$s\n".formatted(table, name, hook));
+          var hook =
+              chain.hook.isEmpty() ? "" : "{ type %s; policy accept; }".formatted(chain.hook);
+          script.append(
+              "add chain %1$s %2$s %3$s\nflush chain %1$s %2$s\n".formatted(table, name, hook));
         });
     chains.forEach(
         (name, chain) ->

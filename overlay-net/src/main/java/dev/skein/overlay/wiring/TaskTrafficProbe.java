@@ -19,8 +19,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 
-/// Sends real packets from and to a task's namespace, and names the firewall's rule that stops them.
-/// No packet leaves the host: a table catches the outbound one behind all other chains.
+/// Sends real packets from and to a task's namespace, and names the firewall's rule that stops
+/// them. No packet leaves the host: a table catches the outbound one behind all other chains.
 public final class TaskTrafficProbe {
 
   /// The name of its findings.
@@ -73,7 +73,8 @@ public final class TaskTrafficProbe {
     var gateway = IpArguments.address(Uplinks.GATEWAY);
     var own = RefusalRules.Client.PORT;
     var request =
-        new Packet("tcp", "", link, gateway, address, own, INBOUND_PORT, INBOUND_PORT, Packet.FIRST);
+        new Packet(
+            "tcp", "", link, gateway, address, own, INBOUND_PORT, INBOUND_PORT, Packet.FIRST);
     var answered = Set.of("established", "reply", "local");
     var answer = new Packet("tcp", link, "", address, gateway, INBOUND_PORT, own, own, answered);
     var cause =
@@ -92,7 +93,15 @@ public final class TaskTrafficProbe {
         var own = RefusalRules.Client.PORT;
         var packet =
             new Packet(
-                "tcp", link, out.get(), address, far, own, OUTBOUND_PORT, OUTBOUND_PORT, Packet.FIRST);
+                "tcp",
+                link,
+                out.get(),
+                address,
+                far,
+                own,
+                OUTBOUND_PORT,
+                OUTBOUND_PORT,
+                Packet.FIRST);
         return stopped(
             "tasks reach nothing beyond the node",
             culprit(packet, Set.of("prerouting", "forward", "postrouting")));
@@ -128,7 +137,8 @@ public final class TaskTrafficProbe {
     var trap = trap(node);
     var rule = "iifname %s ip daddr %s counter drop".formatted(link, far.getHostAddress());
     try {
-      trap.repair(Map.of("trap", new Chain("filter hook postrouting priority 1000", List.of(rule))));
+      trap.repair(
+          Map.of("trap", new Chain("filter hook postrouting priority 1000", List.of(rule))));
       for (var millis : List.of(FIRST_LOOK_MILLIS, PATIENCE_MILLIS)) {
         try (var client = task.namespace().call(SocketChannel::open)) {
           connects(client, new InetSocketAddress(far, OUTBOUND_PORT), millis);
@@ -182,7 +192,8 @@ public final class TaskTrafficProbe {
   private static Finding stopped(String effect, Optional<String> cause) {
     var advice =
         cause
-            .map("%s stops the packets. Before it, accept the traffic of the links skt*."::formatted)
+            .map(
+                "%s stops the packets. Before it, accept the traffic of the links skt*."::formatted)
             .orElse(
                 "no rule of nftables or iptables explains it. Look at \"ip rule\", and at the"
                     + " daemon's log.");

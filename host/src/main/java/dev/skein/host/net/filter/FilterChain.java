@@ -31,7 +31,8 @@ public record FilterChain(
   private static final FilterCondition TO_LINK_LOCAL =
       new FilterCondition(Field.DESTINATION, false, List.of("169.254.0.0/16"));
 
-  private static final FilterCondition NEW = new FilterCondition(Field.TRAIT, false, List.of("new"));
+  private static final FilterCondition NEW =
+      new FilterCondition(Field.TRAIT, false, List.of("new"));
 
   public List<FilterRule> rules() {
     return rules(name);

@@ -138,9 +138,7 @@ public record FilterCondition(Field field, boolean negated, List<String> values)
       return Cidr.parseAddressOrRange(value).contains(address);
     }
     var ends =
-        Arrays.stream(value.split("-"))
-            .flatMap(end -> NumericAddress.parse(end).stream())
-            .toList();
+        Arrays.stream(value.split("-")).flatMap(end -> NumericAddress.parse(end).stream()).toList();
     return ends.getFirst().getClass() == address.getClass()
         && compare(ends.getFirst(), address) <= 0
         && compare(address, ends.getLast()) <= 0;

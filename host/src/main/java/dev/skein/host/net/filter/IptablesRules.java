@@ -30,7 +30,8 @@ public final class IptablesRules {
     }
     for (var line : lines) {
       var words = words(line);
-      var rules = words.size() > 1 && words.getFirst().equals("-A") ? chains.get(words.get(1)) : null;
+      var rules =
+          words.size() > 1 && words.getFirst().equals("-A") ? chains.get(words.get(1)) : null;
       if (rules != null) {
         rules.add(rule(line.strip(), words, chains.keySet()));
       }
@@ -91,7 +92,8 @@ public final class IptablesRules {
           case "-m" ->
               Set.of("socket", "rpfilter").contains(value) ? FilterCondition.UNKNOWN : null;
           case "-p" -> FilterCondition.of(Field.PROTOCOL, negated, list);
-          case "-s", "--src-range", "--ctorigsrc" -> FilterCondition.of(Field.SOURCE, negated, list);
+          case "-s", "--src-range", "--ctorigsrc" ->
+              FilterCondition.of(Field.SOURCE, negated, list);
           case "-d", "--dst-range" -> FilterCondition.of(Field.DESTINATION, negated, list);
           case "--ctorigdst" -> FilterCondition.of(Field.ORIGINAL_DESTINATION, negated, list);
           case "--dport", "--dports", "--ports" -> FilterCondition.of(Field.PORT, negated, ports);

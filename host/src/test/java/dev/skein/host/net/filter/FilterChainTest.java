@@ -103,7 +103,8 @@ final class FilterChainTest {
       } catch (IOException e) {
         assertThat(e).hasMessageContaining("no JSON");
       }
-      for (var rule : tables.stream().flatMap(t -> t.values().stream()).flatMap(List::stream).toList()) {
+      for (var rule :
+          tables.stream().flatMap(t -> t.values().stream()).flatMap(List::stream).toList()) {
         for (var condition : rule.conditions()) {
           var _ = condition.admits(PACKET);
           if (copied.contains(condition.field())) {
@@ -112,7 +113,9 @@ final class FilterChainTest {
         }
       }
     }
-    assertThat(values).contains("e*", "1-2", "10.0.0.0/8").allMatch(it -> it.matches("[\\w.:@/*-]+"));
+    assertThat(values)
+        .contains("e*", "1-2", "10.0.0.0/8")
+        .allMatch(it -> it.matches("[\\w.:@/*-]+"));
   }
 
   private static String damaged(String text, Random random) {

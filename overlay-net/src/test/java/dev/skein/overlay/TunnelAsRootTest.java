@@ -14,7 +14,10 @@ import dev.skein.host.process.Programs;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.TunnelEnds.End;
 import dev.skein.overlay.tunnel.Tunnel;
+import dev.skein.overlay.tunnel.TunnelTrial;
+import dev.skein.overlay.wiring.KernelSupport;
 import dev.skein.overlay.wiring.Underlay;
+import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.TunnelPeer;
@@ -176,6 +179,14 @@ class TunnelAsRootTest {
         .doesNotContain("skw", "proto 83", "goto 99", "nop")
         .contains("203.0.113.9 lookup 7");
     connect(hosts.wire, two.address(), assigned);
+  }
+
+  @Test
+  void theTrialLoadsTheRulesAndNamesARefusal() {
+    var basis = Capability.newBuilder().setAvailable(true).build();
+    assertThat(TunnelTrial.of(basis)).isEqualTo(basis);
+    assertThat(KernelSupport.refusal("these rules", "add rule inet none none drop").orElseThrow())
+        .matches("nftables v\\S+ or the kernel refuses these rules: .*No such file.*");
   }
 
   private static String deleteRules(String family) {

@@ -45,8 +45,9 @@ public final class TunnelTrial {
             Set.of(80));
     var ports = List.of(PortConfig.newBuilder().setPublishedPort(20_000).build());
     var script =
-        StaticNftTable.script("inet tunnel", traffic.chains(1440, true))
-            + StaticNftTable.script("inet tasks", TunnelTraffic.taskChains(LINK, ports, true));
+        StaticNftTable.script("inet trial", traffic.chains(1440, true))
+            + StaticNftTable.script(
+                "inet trial_tasks", TunnelTraffic.taskChains(LINK, ports, true));
     return KernelSupport.refusal("the tunnel's rules", script)
         .map(reason -> basis.toBuilder().setAvailable(false).setReason(reason).build())
         .orElse(basis);

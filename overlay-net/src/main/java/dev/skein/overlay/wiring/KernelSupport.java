@@ -50,7 +50,7 @@ public record KernelSupport(
                 () ->
                     refusal(
                         "the rules for tasks",
-                        RULES + StaticNftTable.script("inet host", HostNftRules.sample())));
+                        RULES + StaticNftTable.script("inet trial_host", HostNftRules.sample())));
     var overlay =
         namespaces.or(() -> link("bridge", "")).or(() -> link("vxlan", "id 1 dstport 4789"));
     var tools =
@@ -109,7 +109,7 @@ public record KernelSupport(
         "-f",
         error ->
             "%s or the kernel refuses %s: %s"
-                .formatted(nftVersion(), what, error.replaceFirst(".*?Error: ", "")));
+                .formatted(nftVersion(), what, error.replaceAll("^.*?Error: |[; ]+$", "")));
   }
 
   private static String nftVersion() {

@@ -45,7 +45,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -252,7 +251,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     }
     var findings = new ArrayList<Finding>();
     synchronized (probing) {
-      var id = "doctor-" + UUID.randomUUID();
+      var id = "doctor-probe";
       try {
         attach(new AttachRequest(id, Mode.BRIDGE, List.of(), List.of(), false, List.of()));
         findings.addAll(new TaskTrafficProbe(node, fabric.sandbox(id).orElseThrow()).run());
@@ -270,13 +269,15 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     }
     for (var rule : fabric.guard().doubts(DOUBTS_MAX)) {
       var detail =
-          "Skein does not understand %s, so a later refusal may not hold for a published port."
+          "Skein does not understand "
+              + rule
+              + ", so a later refusal may not hold for a published port."
               + " Put the refusal first, or name addresses, links and ports only.";
       findings.add(
           refusals
               .setSeverity(Severity.SEVERITY_WARNING)
               .setAdvisory(true)
-              .setDetail(detail.formatted(rule))
+              .setDetail(detail)
               .build());
     }
     return findings;

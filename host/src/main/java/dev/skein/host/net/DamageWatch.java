@@ -14,7 +14,6 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -99,21 +98,21 @@ public final class DamageWatch implements AutoCloseable {
       }
       var buffer = arena.allocate(DATAGRAM_BYTES);
       var pause = PAUSE_MIN_MILLIS;
-      var rested = System.nanoTime();
       while (!closed) {
-        Libc.attempt("poll", polled, all.size(), -1);
+        var limit = pause == PAUSE_MIN_MILLIS ? -1 : QUIET_MILLIS;
+        if (Libc.attempt("poll", polled, all.size(), limit) == 0) {
+          pause = PAUSE_MIN_MILLIS;
+        }
         var routing = drain(all.get(1), buffer);
         var filter = drain(all.get(2), buffer);
         if ((routing || filter) && !closed) {
-          var quiet = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - rested) > QUIET_MILLIS;
-          pause = quiet ? PAUSE_MIN_MILLIS : Math.min(pause * 3 / 2, PAUSE_MAX_MILLIS);
           try {
             repair.run();
           } catch (RuntimeException bug) {
             LOG.error("a repair of the network has failed", bug);
           }
           Libc.attempt("poll", polled, 1, pause);
-          rested = System.nanoTime();
+          pause = Math.min(pause * 3 / 2, PAUSE_MAX_MILLIS);
         }
       }
     }

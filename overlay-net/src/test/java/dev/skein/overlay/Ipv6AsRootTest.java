@@ -115,6 +115,18 @@ final class Ipv6AsRootTest {
     hosts.pass(NodeNetworks.REPAIR_PERIOD);
 
     assertThat(get(task, WORLD)).startsWith("world");
+    var dns =
+        new ProcessBuilder(
+                hosts.wire.command(
+                    "dnsmasq",
+                    "-kRh",
+                    "-C/dev/null",
+                    "--pid-file=",
+                    "--address=/six.test/" + WORLD))
+            .start();
+    hosts.closeLater(() -> dns.destroyForcibly().waitFor());
+    await("the name server", () -> hosts.wire.run("ss", "-Hlun").contains(":53 "));
+    assertThat(Hosts.dig(task, "six.test AAAA")).containsExactly(WORLD);
     var lookUp =
         "mount -t tmpfs none /etc; printf '%s both\\n' $0 $1 >/etc/hosts;"
             + " echo 'multi on' >/etc/host.conf; getent -s files ahosts both";

@@ -14,7 +14,10 @@ import dev.skein.host.process.Programs;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.TunnelEnds.End;
 import dev.skein.overlay.tunnel.Tunnel;
+import dev.skein.overlay.tunnel.TunnelTrial;
+import dev.skein.overlay.wiring.KernelSupport;
 import dev.skein.overlay.wiring.Underlay;
+import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.TunnelPeer;
@@ -158,7 +161,7 @@ class TunnelAsRootTest {
     }
     var paused = first.tunnel;
     synchronized (paused) {
-      one.own().ip(List.of("rule flush protocol 83"));
+      one.own().run("sh", "-c", deleteRules("-4"));
       send(one.own(), two.address(), 29_999);
     }
     first.repair();
@@ -173,9 +176,22 @@ class TunnelAsRootTest {
     assertThat(
             two.own().ip(List.of("link", "rule", "route show table all"))
                 + two.own().run("nft", "list ruleset"))
-        .doesNotContain("skw", "proto 83")
+        .doesNotContain("skw", "proto 83", "goto 99", "nop")
         .contains("203.0.113.9 lookup 7");
     connect(hosts.wire, two.address(), assigned);
+  }
+
+  @Test
+  void theTrialLoadsTheRulesAndNamesARefusal() {
+    var basis = Capability.newBuilder().setAvailable(true).build();
+    assertThat(TunnelTrial.of(basis)).isEqualTo(basis);
+    assertThat(KernelSupport.refusal("these rules", "add rule inet none none drop").orElseThrow())
+        .matches("nftables v\\S+ or the kernel refuses these rules: .*No such file.*");
+  }
+
+  private static String deleteRules(String family) {
+    return "ip %1$s rule | sed -n 's/^\\(9[1-9]\\):.*/rule delete pref \\1/p' | ip %1$s -batch -"
+        .formatted(family);
   }
 
   private static void settle(Tunnel tunnel) {
@@ -218,7 +234,7 @@ class TunnelAsRootTest {
     // After a reboot the stored table is in effect before any manager speaks.
     first.tunnel.close();
     first.place.host().ip(List.of("link delete " + first.link()));
-    first.place.host().run("ip", "-6", "rule", "flush", "protocol", "83");
+    first.place.host().run("sh", "-c", deleteRules("-6"));
     first.place.host().nft("flush ruleset");
     first.restart();
     send(first.place.host(), "2001:db8::2", 20_000);
@@ -283,7 +299,10 @@ class TunnelAsRootTest {
     var whole = state.run();
     for (var damage :
         List.of(
-            "ip " + family + " rule flush protocol 83",
+            deleteRules(family),
+            // An earlier release has left this rule.
+            "ip %1$s rule add pref 99 nop protocol 83; ip %1$s rule delete pref 99"
+                .formatted(family),
             "ip " + family + " route flush table all protocol 83",
             "nft flush ruleset")) {
       try (var news = new NetworkChanges(host, NetworkChanges.ROUTING)) {
@@ -297,10 +316,12 @@ class TunnelAsRootTest {
               return !news.any() && Firewall.version(host).equals(filter);
             });
       }
-      host.run(damage.split(" "));
-      end.repairNow();
-      assertThat(state.run()).as(damage).isEqualTo(whole);
+      host.run("sh", "-c", damage);
+      await("the repair of " + damage, () -> state.run().equals(whole));
     }
+    // A starting systemd-networkd deletes all other rules.
+    assertThat(host.run("ip", "-details", family, "rule").lines())
+        .allMatch(rule -> rule.contains("proto kernel"));
   }
 
   @Test
@@ -344,8 +365,8 @@ class TunnelAsRootTest {
     assertThat(allowed(left)).contains("(none)");
 
     rightRouter.nft(
-        "table ip open { chain in { type nat hook prerouting priority -100; iifname eth0 udp dport"
-            + " 2377 dnat to 10.9.0.2; }; }");
+        "table ip open { chain arriving { type nat hook prerouting priority -100; iifname eth0 udp"
+            + " dport 2377 dnat to 10.9.0.2; }; }");
     rightRouter.nft("flush chain ip nat input");
     ends.await(
         "the direct path",
@@ -378,7 +399,7 @@ class TunnelAsRootTest {
           .contains("-i skw+ -m mark --mark 0x53003003");
     }
 
-    Firewall.closeAll(host, "skw");
+    Firewall.close(host, "skw");
     for (var program : programs) {
       assertThat(host.run(program, "-w", "-S", "INPUT")).doesNotContain("ACCEPT");
     }
@@ -415,7 +436,7 @@ class TunnelAsRootTest {
     router.nft(
         """
         table ip nat {
-          chain out { type nat hook postrouting priority 100; oifname eth0 masquerade random; }
+          chain leaving { type nat hook postrouting priority 100; oifname eth0 masquerade random; }
           chain input { type filter hook input priority 0; drop; }
         }\
         """);
@@ -437,7 +458,7 @@ class TunnelAsRootTest {
       rules.append("@nh,%d,32 0x504c4149 counter name seen\n".formatted((offset - 60) * 8));
     }
     hosts.wire.nft(
-        "flush ruleset\ntable bridge wire { counter seen {}\nchain count { type filter hook prerouting priority 0;\n%s}\n}"
+        "flush ruleset\ntable bridge wire { counter seen {}\nchain counting { type filter hook prerouting priority 0;\n%s}\n}"
             .formatted(rules));
   }
 

@@ -19,6 +19,7 @@ import java.net.InetAddress;
 import java.net.URI;
 import java.util.Comparator;
 import java.util.List;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Validates the settings of single sign-on, and maps people onto users.
@@ -111,11 +112,14 @@ public final class SignOnRules {
   }
 
   /// Tells a person without a user what an admin needs to know.
-  public static String refusal(Person person, List<String> groups) {
-    return ("you have no user in this cluster. The provider names %s and %.1000s. An admin lets you"
-            + " in with \"skein user update USER\" and --sso-group-add or --sso-email-add")
+  ///
+  /// @param causes whole sentences on why the provider's claims may match nobody
+  public static String refusal(Person person, List<String> groups, List<String> causes) {
+    return ("you have no user in this cluster. The provider names %s and %.1000s. %sAn admin lets"
+            + " you in with \"skein user update USER\" and --sso-group-add or --sso-email-add")
         .formatted(
             person.getEmail().isEmpty() ? "no verified address" : person.getEmail(),
-            groups.isEmpty() ? "no groups" : "the groups " + String.join(", ", groups));
+            groups.isEmpty() ? "no groups" : "the groups " + String.join(", ", groups),
+            causes.stream().map(cause -> cause + " ").collect(Collectors.joining()));
   }
 }

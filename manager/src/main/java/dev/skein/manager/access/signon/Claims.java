@@ -4,9 +4,11 @@ import dev.skein.common.text.LetterCase;
 import dev.skein.proto.v1.OidcSettings;
 import dev.skein.proto.v1.Person;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// What the provider says about a person.
@@ -15,6 +17,8 @@ import org.jspecify.annotations.Nullable;
 record Claims(OidcSettings settings, Map<String, Object> values) {
   private static final int NAME_CHARS = 255;
   private static final String GOOGLE = "https://accounts.google.com";
+  private static final Pattern ENTRA =
+      Pattern.compile("https://(login\\.microsoftonline\\.(com|us)|sts\\.windows\\.net)/");
 
   /// Whether the user info could add nothing that a mapping needs.
   boolean isComplete() {
@@ -68,12 +72,40 @@ record Claims(OidcSettings settings, Map<String, Object> values) {
     return !settings.getIssuer().equals(GOOGLE) || !text("hd").isEmpty();
   }
 
+  /// The known causes for which these claims match no user, as sentences for an admin.
+  List<String> causes() {
+    var causes = new ArrayList<String>();
+    var isEntra = ENTRA.matcher(settings.getIssuer()).lookingAt();
+    if (!text("email").isEmpty() && !isVerified()) {
+      causes.add(
+          isEntra
+              ? "Entra marks no address as verified, so only groups and roles can match."
+              : "The address lacks email_verified: true, which Authentik sends only with a scope"
+                  + " mapping of your own.");
+    }
+    if (nested(values, "_claim_names.groups") != null || values.containsKey("hasgroups")) {
+      causes.add(
+          "The provider has left out the groups, as Entra does above 200: let it send only the"
+              + " groups that are assigned to the application.");
+    } else if (isEntra && groupsClaim().equals("groups")) {
+      causes.add(
+          groups().isEmpty()
+              ? "Entra sends groups only if the application's token configuration has a groups"
+                  + " claim."
+              : "Entra names groups by their object ids, unless it is told otherwise.");
+    }
+    return causes;
+  }
+
+  private boolean isVerified() {
+    return String.valueOf(values.get("email_verified")).equals("true");
+  }
+
   /// An address counts only in ASCII, because other letters may have an ASCII letter as their lower
   /// case. People may choose their user names, so only the subject tells them apart.
   Person person() {
-    var isVerified = String.valueOf(values.get("email_verified")).equals("true");
     var email =
-        isVerified && text("email").matches("[!-~]{1,64}@[!-~]{1,190}")
+        isVerified() && text("email").matches("[!-~]{1,64}@[!-~]{1,190}")
             ? LetterCase.lower(text("email"))
             : "";
     var name = email.isEmpty() ? word(text("preferred_username")) + "/" + word(text("sub")) : email;

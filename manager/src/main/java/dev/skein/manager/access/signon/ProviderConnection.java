@@ -5,21 +5,19 @@ import com.nimbusds.oauth2.sdk.http.HTTPResponse;
 import dev.skein.common.crypto.SystemAuthorities;
 import dev.skein.common.net.OutboundProxies;
 import dev.skein.manager.member.ca.Pem;
+import dev.skein.manager.outbound.OutboundHttp;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import java.io.IOException;
 import java.net.ConnectException;
-import java.net.ProxySelector;
-import java.net.http.HttpClient;
+import java.net.UnknownHostException;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.security.GeneralSecurityException;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLHandshakeException;
@@ -50,35 +48,24 @@ record ProviderConnection(String roots, SSLContext tls, OutboundProxies proxies)
     var body = BodyPublishers.ofString(Objects.requireNonNullElse(asked.getBody(), ""));
     var request = HttpRequest.newBuilder(uri).method(asked.getMethod().name(), body);
     asked.getHeaderMap().forEach((name, values) -> request.header(name, values.getFirst()));
-    var http =
-        HttpClient.newBuilder()
-            .version(HttpClient.Version.HTTP_1_1)
-            .proxy(ProxySelector.of(proxies.to(uri.getScheme(), uri.getHost(), uri.getPort())))
-            .sslContext(tls)
-            .build();
+    var http = new OutboundHttp(proxies, tls, Duration.ofSeconds(ANSWER_SECONDS), ANSWER_BYTES);
     try {
-      var answer =
-          http.sendAsync(
-                  request.build(), BodyHandlers.limiting(BodyHandlers.ofString(), ANSWER_BYTES))
-              .get(ANSWER_SECONDS, TimeUnit.SECONDS);
+      var answer = http.send(request.build());
       var response = new HTTPResponse(answer.statusCode());
       answer.headers().map().forEach((name, values) -> response.setHeader(name, values.getFirst()));
-      response.setBody(answer.body());
+      response.setBody(answer.text());
       return response;
     } catch (TimeoutException e) {
       throw new IOException("%s gives no answer within %d seconds".formatted(uri, ANSWER_SECONDS));
-    } catch (ExecutionException e) {
+    } catch (ConnectException | UnknownHostException e) {
+      throw new IOException("the leader can't connect to " + uri, e);
+    } catch (SSLHandshakeException e) {
       throw new IOException(
-          switch (e.getCause()) {
-            case ConnectException _ -> "the leader can't connect to " + uri;
-            case SSLHandshakeException failed ->
-                "TLS with %s fails; a private authority needs --oidc-ca-root: %s"
-                    .formatted(uri.getHost(), failed.getMessage());
-            case null, default -> "the answer of %s is unusable: %s".formatted(uri, e.getMessage());
-          },
+          "TLS with %s fails; a private authority needs --oidc-ca-root: %s"
+              .formatted(uri.getHost(), e.getMessage()),
           e);
-    } finally {
-      http.shutdownNow();
+    } catch (IOException e) {
+      throw new IOException("the answer of %s is unusable: %s".formatted(uri, e.getMessage()), e);
     }
   }
 }

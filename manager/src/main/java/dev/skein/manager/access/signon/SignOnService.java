@@ -81,7 +81,7 @@ public final class SignOnService extends SignOnGrpc.SignOnImplBase {
     var holder =
         SignOnRules.holder(store.state(), person, claims.isMemberOfDomain(), claims.groups());
     if (holder == null) {
-      result.setRefusal(SignOnRules.refusal(person, claims.groups()));
+      result.setRefusal(SignOnRules.refusal(person, claims.groups(), claims.causes()));
     } else {
       var session = tokens.issue(made -> new TokenAdmission.SignOn(holder, made, clock.instant()));
       result.setSession(session);

@@ -3,6 +3,7 @@ package dev.skein.manager.alert.notify;
 import dev.skein.common.time.Backoff;
 import dev.skein.common.time.Times;
 import dev.skein.manager.alert.send.AlertSender;
+import dev.skein.manager.alert.send.SendFailure;
 import dev.skein.proto.v1.AlertChannelSpec;
 import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.AlertMessage;
@@ -69,9 +70,15 @@ final class ChannelDelivery {
 
   /// Ends the attempt after its outcome was stored.
   void finish(boolean hasFailed, Instant steady) {
+    var asked =
+        attempt != null
+                && attempt.state() == Future.State.FAILED
+                && attempt.exceptionNow() instanceof SendFailure refusal
+            ? refusal.pause()
+            : Duration.ZERO;
     attempt = null;
     retryDelay = hasFailed ? RETRY.next(retryDelay) : Duration.ZERO;
-    retryAt = steady.plus(retryDelay);
+    retryAt = steady.plus(asked.compareTo(retryDelay) > 0 ? asked : retryDelay);
   }
 
   void cancel() {

@@ -2,6 +2,9 @@ package dev.skein.manager.alert.send;
 
 import dev.skein.common.crypto.SystemAuthorities;
 import dev.skein.common.net.OutboundProxies;
+import dev.skein.manager.outbound.OutboundAnswer;
+import dev.skein.manager.outbound.OutboundHttp;
+import dev.skein.manager.outbound.ServerAddresses;
 import dev.skein.proto.v1.AlertChannelSpec;
 import dev.skein.proto.v1.AlertFormat;
 import dev.skein.proto.v1.AlertMessage;
@@ -9,12 +12,8 @@ import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
 import java.io.IOException;
-import java.net.ProxySelector;
-import java.net.URI;
-import java.net.http.HttpClient;
+import java.net.InetAddress;
 import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.Map;
@@ -23,6 +22,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.IntPredicate;
 import javax.net.ssl.SSLContext;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,17 +35,21 @@ public final class ChannelSender implements AlertSender {
   /// For a whole attempt, from the name's lookup to the receiver's answer.
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
+  private static final int ANSWER_BYTES = 256 << 10;
+
   private final Map<String, String> environment;
   private final Duration timeout;
+  private final ServerAddresses.Lookup lookup;
 
   /// @param environment the daemon's variables, which name the proxies and the authorities
   public ChannelSender(Map<String, String> environment) {
-    this(environment, TIMEOUT);
+    this(environment, TIMEOUT, InetAddress::getAllByName);
   }
 
-  ChannelSender(Map<String, String> environment, Duration timeout) {
+  ChannelSender(Map<String, String> environment, Duration timeout, ServerAddresses.Lookup lookup) {
     this.environment = environment;
     this.timeout = timeout;
+    this.lookup = lookup;
   }
 
   @Override
@@ -60,9 +64,11 @@ public final class ChannelSender implements AlertSender {
   }
 
   /// Sends any HTTP request within the same limit. No error quotes the request.
-  public <T> HttpResponse<T> exchange(HttpRequest request, HttpResponse.BodyHandler<T> body)
+  ///
+  /// @param readsBody whether the body of an answer with this status is read
+  public OutboundAnswer exchange(HttpRequest request, IntPredicate readsBody)
       throws IOException, InterruptedException {
-    return bounded(() -> call(request, body));
+    return bounded(() -> call(request, readsBody));
   }
 
   private <T> T bounded(Callable<T> work) throws IOException, InterruptedException {
@@ -73,7 +79,7 @@ public final class ChannelSender implements AlertSender {
     try {
       return attempt.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException e) {
-      throw new SendFailure("no answer within " + timeout.toSeconds() + " seconds");
+      throw silence();
     } catch (ExecutionException e) {
       throw SendFailure.of(e);
     } finally {
@@ -85,42 +91,45 @@ public final class ChannelSender implements AlertSender {
       throws IOException, GeneralSecurityException, InterruptedException {
     if (address.format() == AlertFormat.ALERT_FORMAT_MAIL) {
       var settings = MailSettings.of(address.uri(), address.login(), address.options());
-      MailSender.send(settings, message, tls());
+      var addresses = ServerAddresses.of(settings.host(), lookup);
+      try (var socket = MailSocket.connect(settings.host(), settings.port(), addresses, timeout)) {
+        MailSender.send(socket, settings, message, tls());
+      }
       return;
     }
-    var answer = call(WebhookRequests.of(address, message), BodyHandlers.ofInputStream());
-    // The body is never read: it may be endless, and may quote the URL.
-    answer.body().close();
+    // Other bodies are never read: they may be endless, and may quote the URL.
+    var isTelegram = address.format() == AlertFormat.ALERT_FORMAT_TELEGRAM;
+    IntPredicate readsBody = status -> isTelegram && (status == 400 || status == 429);
+    var answer = call(WebhookRequests.of(address, message), readsBody);
+    var newChat = ReceiverAdvice.newChat(answer);
+    if (newChat.isPresent()) {
+      LOG.info("a Telegram group has become a supergroup with the chat_id {}", newChat.get());
+      answer = call(WebhookRequests.toChat(newChat.get(), address, message), readsBody);
+    }
     if (answer.statusCode() / 100 != 2) {
-      throw SendFailure.ofHttp(answer.statusCode());
+      throw SendFailure.ofHttp(answer.statusCode(), ReceiverAdvice.pause(answer));
     }
   }
 
-  private <T> HttpResponse<T> call(HttpRequest request, HttpResponse.BodyHandler<T> body)
+  private OutboundAnswer call(HttpRequest request, IntPredicate readsBody)
       throws IOException, GeneralSecurityException, InterruptedException {
-    var client =
-        HttpClient.newBuilder()
-            .version(HttpClient.Version.HTTP_1_1)
-            .followRedirects(HttpClient.Redirect.NEVER)
-            .proxy(proxy(request.uri()));
-    if (request.uri().getScheme().equals("https")) {
-      client.sslContext(tls());
-    }
-    var http = client.build();
+    var uri = request.uri();
+    var proxies = new OutboundProxies(environment);
     try {
-      return http.send(request, body);
-    } finally {
-      http.shutdownNow();
-    }
-  }
-
-  private ProxySelector proxy(URI uri) throws SendFailure {
-    try {
-      var proxies = new OutboundProxies(environment);
-      return ProxySelector.of(proxies.to(uri.getScheme(), uri.getHost(), uri.getPort()));
+      var _ = proxies.to(uri.getScheme(), uri.getHost(), uri.getPort());
     } catch (IOException malformed) {
       throw new SendFailure(String.valueOf(malformed.getMessage()));
     }
+    var tls = uri.getScheme().equals("https") ? tls() : null;
+    try {
+      return new OutboundHttp(proxies, tls, timeout, ANSWER_BYTES, lookup).send(request, readsBody);
+    } catch (TimeoutException e) {
+      throw silence();
+    }
+  }
+
+  private SendFailure silence() {
+    return new SendFailure("no answer within " + timeout.toSeconds() + " seconds");
   }
 
   private SSLContext tls() throws IOException, GeneralSecurityException {

@@ -37,22 +37,20 @@ final class MailSender extends SMTPTransport {
     this.settings = settings;
   }
 
-  static void send(MailSettings settings, AlertMessage message, SSLContext tls) throws IOException {
-    try (var socket = new MailSocket()) {
-      socket.connect(settings.host(), settings.port());
-      var properties = new Properties();
-      // The library would ask a name server for this machine's name.
-      properties.put("mail.smtp.localhost", socket.localLiteral());
-      properties.put("mail.smtp.starttls.enable", settings.tls() == Tls.STARTTLS_IF_OFFERED);
-      properties.put("mail.smtp.starttls.required", settings.tls() == Tls.STARTTLS);
-      properties.put("mail.smtp.ssl.socketFactory", tls.getSocketFactory());
-      properties.put("mail.smtp.ssl.checkserveridentity", true);
-      properties.put("mail.smtp.quitwait", false);
-      // A closed mailbox must not silence the others, but a test reports it.
-      properties.put("mail.smtp.sendpartial", !message.getTest());
-      new MailSender(Session.getInstance(properties), settings)
-          .deliver(settings.tls() == Tls.IMPLICIT ? socket.secured(tls) : socket, message);
-    }
+  static void send(MailSocket socket, MailSettings settings, AlertMessage message, SSLContext tls)
+      throws IOException {
+    var properties = new Properties();
+    // The library would ask a name server for this machine's name.
+    properties.put("mail.smtp.localhost", socket.localLiteral());
+    properties.put("mail.smtp.starttls.enable", settings.tls() == Tls.STARTTLS_IF_OFFERED);
+    properties.put("mail.smtp.starttls.required", settings.tls() == Tls.STARTTLS);
+    properties.put("mail.smtp.ssl.socketFactory", tls.getSocketFactory());
+    properties.put("mail.smtp.ssl.checkserveridentity", true);
+    properties.put("mail.smtp.quitwait", false);
+    // A closed mailbox must not silence the others, but a test reports it.
+    properties.put("mail.smtp.sendpartial", !message.getTest());
+    new MailSender(Session.getInstance(properties), settings)
+        .deliver(settings.tls() == Tls.IMPLICIT ? socket.secured(tls) : socket, message);
   }
 
   private void deliver(Socket socket, AlertMessage message) throws SendFailure {

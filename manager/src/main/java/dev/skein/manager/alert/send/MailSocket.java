@@ -1,12 +1,15 @@
 package dev.skein.manager.alert.send;
 
+import dev.skein.manager.outbound.ServerAddresses;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.ConnectException;
 import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.time.Duration;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
 
@@ -18,10 +21,23 @@ final class MailSocket extends Socket {
 
   private long received;
 
-  /// The socket's address keeps the given name, which the certificate must match.
-  void connect(String host, int port) throws IOException {
-    var named = InetAddress.getByAddress(host, InetAddress.getByName(host).getAddress());
-    connect(new InetSocketAddress(named, port));
+  /// Connects to the first address that accepts. The socket's address keeps the given name, which
+  /// the certificate must match.
+  ///
+  /// @param limit for the whole message
+  static MailSocket connect(String host, int port, ServerAddresses addresses, Duration limit)
+      throws IOException {
+    for (var address : addresses.all()) {
+      var named = InetAddress.getByAddress(host, address.getAddress());
+      var socket = new MailSocket();
+      try {
+        socket.connect(new InetSocketAddress(named, port), (int) addresses.share(limit).toMillis());
+        return socket;
+      } catch (IOException e) {
+        socket.close();
+      }
+    }
+    throw new ConnectException("no address of the mail server accepts the connection");
   }
 
   /// Returns this end's address as `EHLO` takes it.

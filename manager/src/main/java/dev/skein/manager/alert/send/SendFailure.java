@@ -4,9 +4,9 @@ import java.io.IOException;
 import java.net.ConnectException;
 import java.net.NoRouteToHostException;
 import java.net.UnknownHostException;
-import java.nio.channels.UnresolvedAddressException;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateExpiredException;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -14,12 +14,24 @@ import javax.net.ssl.SSLException;
 
 /// Why a receiver has not taken a message. The reason is in Skein's own words, and the failure has
 /// no cause, because receivers and libraries quote the channel's secret URL.
-final class SendFailure extends IOException {
+public final class SendFailure extends IOException {
+  private final Duration pause;
+
   SendFailure(String reason) {
-    super(reason);
+    this(reason, Duration.ZERO);
   }
 
-  static SendFailure ofHttp(int status) {
+  private SendFailure(String reason, Duration pause) {
+    super(reason);
+    this.pause = pause;
+  }
+
+  /// How long the receiver wants no further attempt.
+  public Duration pause() {
+    return pause;
+  }
+
+  public static SendFailure ofHttp(int status, Duration pause) {
     var meaning =
         switch (status) {
           case 401, 403 -> "it refuses the URL's token or login";
@@ -33,7 +45,7 @@ final class SendFailure extends IOException {
                 default -> "it does not work at present";
               };
         };
-    return new SendFailure("the receiver answers with HTTP " + status + ": " + meaning);
+    return new SendFailure("the receiver answers with HTTP " + status + ": " + meaning, pause);
   }
 
   /// Explains an exception by the types of its causes.
@@ -48,7 +60,7 @@ final class SendFailure extends IOException {
   }
 
   private static String reason(List<Throwable> chain) {
-    if (has(chain, UnknownHostException.class) || has(chain, UnresolvedAddressException.class)) {
+    if (has(chain, UnknownHostException.class)) {
       return "the host's name is not found";
     }
     if (has(chain, ConnectException.class) || has(chain, NoRouteToHostException.class)) {

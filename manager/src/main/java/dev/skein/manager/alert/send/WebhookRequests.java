@@ -35,6 +35,18 @@ final class WebhookRequests {
   private WebhookRequests() {}
 
   static HttpRequest of(ChannelAddress address, AlertMessage message) {
+    return of(address, address.options(), message);
+  }
+
+  /// The request for another chat of the same Telegram bot.
+  static HttpRequest toChat(String id, ChannelAddress address, AlertMessage message) {
+    var options = new LinkedHashMap<>(address.options());
+    options.put("chat_id", id);
+    return of(address, options, message);
+  }
+
+  private static HttpRequest of(
+      ChannelAddress address, Map<String, String> options, AlertMessage message) {
     var uri = address.uri();
     var text = new AlertText(message);
     var request =
@@ -43,7 +55,7 @@ final class WebhookRequests {
           case ALERT_FORMAT_SLACK -> post(uri, slack(text));
           // Without `wait`, Discord also confirms a message that it drops.
           case ALERT_FORMAT_DISCORD -> post(with(uri, "wait=true"), discord(text));
-          case ALERT_FORMAT_TELEGRAM -> post(uri, telegram(text, address.options()));
+          case ALERT_FORMAT_TELEGRAM -> post(uri, telegram(text, options));
           case ALERT_FORMAT_NTFY -> ntfy(uri, text, message);
           case ALERT_FORMAT_HEARTBEAT -> HttpRequest.newBuilder(uri);
           case ALERT_FORMAT_MAIL, ALERT_FORMAT_UNSPECIFIED, UNRECOGNIZED ->

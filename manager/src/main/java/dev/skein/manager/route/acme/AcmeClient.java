@@ -2,28 +2,26 @@ package dev.skein.manager.route.acme;
 
 import dev.skein.common.net.OutboundProxies;
 import dev.skein.manager.member.ca.Pem;
+import dev.skein.manager.outbound.OutboundAnswer;
+import dev.skein.manager.outbound.OutboundHttp;
 import dev.skein.manager.route.acme.AcmeFailure.Kind;
 import dev.skein.proto.v1.AcmeConfig;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.ConnectException;
-import java.net.ProxySelector;
 import java.net.URI;
 import java.net.URL;
+import java.net.UnknownHostException;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
-import java.net.http.HttpResponse.BodyHandler;
-import java.net.http.HttpResponse.BodyHandlers;
-import java.net.http.HttpResponse.BodySubscribers;
 import java.security.cert.CertificateException;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
+import java.util.Set;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -38,16 +36,15 @@ import org.shredzone.acme4j.provider.GenericAcmeProvider;
 
 /// The connections to an ACME directory. Bounds the time and the size of each response, which
 /// acme4j does not, and turns every error into an [AcmeFailure]. Thread-safe.
-final class AcmeClient implements AutoCloseable {
+final class AcmeClient {
   private static final int ANSWER_SECONDS = 20;
-  private static final BodyHandler<InputStream> BODY =
-      BodyHandlers.limiting(
-          _ -> BodySubscribers.mapping(BodySubscribers.ofByteArray(), ByteArrayInputStream::new),
-          64 * 1024);
+  private static final int ANSWER_BYTES = 64 << 10;
+  private static final int REDIRECTS_MAX = 5;
+  private static final Set<Integer> REDIRECTS = Set.of(301, 302, 303, 307, 308);
 
   final AcmeConfig config;
   private final OutboundProxies proxies;
-  private @Nullable HttpClient http;
+  private @Nullable OutboundHttp http;
 
   interface Call<T> {
     T in(Session session) throws AcmeException, AcmeFailure, IOException;
@@ -63,36 +60,40 @@ final class AcmeClient implements AutoCloseable {
     Exchange exchange = null;
     try {
       var directory = URI.create(config.getDirectory());
-      exchange = new Exchange(http(directory));
+      exchange = new Exchange(http());
       return call.in(new Session(directory, exchange));
     } catch (AcmeException | IOException | RuntimeException e) {
       throw exchange == null ? new AcmeFailure(Kind.UNAVAILABLE, text(e)) : exchange.failure(e);
     }
   }
 
-  private synchronized HttpClient http(URI directory) throws IOException {
+  private synchronized OutboundHttp http() throws IOException {
     if (http == null) {
-      var proxy = proxies.to(directory.getScheme(), directory.getHost(), directory.getPort());
       var tls = SslContextBuilder.forClient().sslProvider(SslProvider.JDK);
       if (!config.getCaRoot().isEmpty()) {
         tls.trustManager(Pem.certificates(config.getCaRoot()));
       }
-      http =
-          HttpClient.newBuilder()
-              .version(HttpClient.Version.HTTP_1_1)
-              .followRedirects(HttpClient.Redirect.NORMAL)
-              .proxy(ProxySelector.of(proxy))
-              .sslContext(((JdkSslContext) tls.build()).context())
-              .build();
+      var context = ((JdkSslContext) tls.build()).context();
+      http = new OutboundHttp(proxies, context, Duration.ofSeconds(ANSWER_SECONDS), ANSWER_BYTES);
     }
     return http;
   }
 
-  @Override
-  public synchronized void close() {
-    if (http != null) {
-      http.shutdown();
+  /// Follows redirects as a browser does, but never from HTTPS to HTTP.
+  private static OutboundAnswer send(OutboundHttp http, HttpRequest request)
+      throws IOException, InterruptedException, TimeoutException {
+    var answer = http.send(request);
+    for (var i = 0; i < REDIRECTS_MAX && REDIRECTS.contains(answer.statusCode()); i++) {
+      var from = answer.uri();
+      var to = answer.headers().firstValue("Location").map(from::resolve).orElse(null);
+      if (to == null || !List.of("https", from.getScheme()).contains(to.getScheme())) {
+        break;
+      }
+      var next = HttpRequest.newBuilder(answer.request(), (_, _) -> true).uri(to);
+      var losesBody = answer.statusCode() < 307 && answer.request().method().equals("POST");
+      answer = http.send((losesBody ? next.GET() : next).build());
     }
+    return answer;
   }
 
   static String type(Problem problem) {
@@ -110,41 +111,37 @@ final class AcmeClient implements AutoCloseable {
 
   /// The requests of one call.
   private final class Exchange extends GenericAcmeProvider {
-    private final HttpClient client;
+    private final OutboundHttp client;
     private int status;
     private boolean signed;
     private @Nullable Instant retryAt;
 
-    Exchange(HttpClient client) {
+    Exchange(OutboundHttp client) {
       this.client = client;
     }
 
+    /// The library's own client would start a thread for each session.
     @Override
-    public HttpClient createHttpClient(NetworkSettings settings) {
-      return client;
+    public @Nullable HttpClient createHttpClient(NetworkSettings settings) {
+      return null;
     }
 
     @Override
     public Connection connect(URI server, NetworkSettings settings, HttpClient unused) {
-      return new DefaultConnection(createHttpConnector(settings, client)) {
+      return new DefaultConnection(createHttpConnector(settings, unused)) {
         @Override
         protected void sendRequest(Session session, URL url, Consumer<HttpRequest.Builder> body)
             throws IOException {
           var request = httpConnector.createRequestBuilder(url);
           body.accept(request);
           status = 0;
-          var answer = client.sendAsync(request.build(), BODY);
           try {
-            lastResponse = answer.get(ANSWER_SECONDS, TimeUnit.SECONDS);
-          } catch (ExecutionException e) {
-            throw new IOException(e);
+            lastResponse = AcmeClient.send(client, request.build());
           } catch (TimeoutException e) {
             throw new IOException("no answer within " + ANSWER_SECONDS + " seconds");
           } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IOException(e);
-          } finally {
-            answer.cancel(true);
           }
           status = lastResponse.statusCode();
           signed = lastResponse.request().method().equals("POST");
@@ -164,7 +161,7 @@ final class AcmeClient implements AutoCloseable {
           type = type(answered.getProblem());
         } else if (e instanceof CertificateException && status == 0) {
           kind = Kind.UNTRUSTED;
-        } else if (e instanceof ConnectException) {
+        } else if (e instanceof ConnectException || e instanceof UnknownHostException) {
           return new AcmeFailure(kind, "cannot connect to " + config.getDirectory());
         }
       }

@@ -107,7 +107,6 @@ public final class AcmeReconciler extends LeaderThread {
         }
       } finally {
         workers.shutdownNow();
-        closeClient();
       }
     }
 
@@ -165,16 +164,9 @@ public final class AcmeReconciler extends LeaderThread {
 
     private synchronized AcmeServer server(AcmeConfig config) {
       if (client == null || !client.config.equals(config)) {
-        closeClient();
         client = new AcmeClient(config, new OutboundProxies(environment));
       }
       return new Acme4jServer(client);
-    }
-
-    private synchronized void closeClient() {
-      if (client != null) {
-        client.close();
-      }
     }
   }
 }

@@ -11,7 +11,6 @@ import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.util.Map;
 
 /// Calls version 4 of Cloudflare's API with an API token.
@@ -48,14 +47,13 @@ record CloudflareProvider(DnsZone zone, String token, ChannelSender http) implem
         HttpRequest.newBuilder(URI.create(zone.address() + path))
             .headers("Authorization", "Bearer " + token, "Content-Type", "application/json")
             .method(method, BodyPublishers.ofString(body));
-    var answer =
-        http.exchange(request.build(), BodyHandlers.limiting(BodyHandlers.ofString(), 256 * 1024));
+    var answer = http.exchange(request.build(), _ -> true);
     if (answer.statusCode() / 100 != 2) {
       throw new IOException(
           "Cloudflare answers with HTTP %d: %s"
-              .formatted(answer.statusCode(), answer.body().replace(token, "TOKEN")));
+              .formatted(answer.statusCode(), answer.text().replace(token, "TOKEN")));
     }
-    return JsonParser.parseString(answer.body()).getAsJsonObject().get("result");
+    return JsonParser.parseString(answer.text()).getAsJsonObject().get("result");
   }
 
   private static String text(JsonElement object, String field) {

@@ -10,7 +10,6 @@ import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.util.Base64;
 import java.util.Map;
 
@@ -33,7 +32,7 @@ record WebhookProvider(DnsZone zone, String login, ChannelSender http) implement
       request.header("Authorization", "Basic " + encoded);
     }
     // The answer's body may quote the login.
-    var status = http.exchange(request.build(), BodyHandlers.discarding()).statusCode();
+    var status = http.exchange(request.build(), _ -> false).statusCode();
     if (status / 100 != 2) {
       throw new IOException("the webhook answers with HTTP " + status);
     }

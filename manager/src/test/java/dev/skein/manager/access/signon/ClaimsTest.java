@@ -2,6 +2,8 @@ package dev.skein.manager.access.signon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.gson.Gson;
+import com.google.gson.reflect.TypeToken;
 import dev.skein.manager.access.admission.SignOnRules;
 import dev.skein.proto.v1.OidcSettings;
 import dev.skein.proto.v1.User;
@@ -38,5 +40,26 @@ final class ClaimsTest {
     var holder = SignOnRules.holder(state, claims.person(), claims.isMemberOfDomain(), List.of());
 
     assertThat(holder != null).isEqualTo(isAdmitted);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          id.example.com            | {email: 'a@b', email_verified: false} | Authentik
+          login.microsoftonline.com | {email: 'a@b', groups: ['7f3c']}      | marks no address
+          login.microsoftonline.com | {groups: ['7f3c']}                    | object ids
+          login.microsoftonline.com | {}                                    | token configuration
+          login.microsoftonline.com | {_claim_names: {groups: 'src1'}}      | above 200
+          id.example.com            | {email: 'a@b', email_verified: true}  | groups. An admin lets
+          """)
+  void aRefusalNamesItsKnownCause(String host, String json, String cause) {
+    var settings = OidcSettings.newBuilder().setIssuer("https://" + host + "/t/v2.0").build();
+    var claims =
+        new Claims(settings, new Gson().fromJson(json, new TypeToken<Map<String, Object>>() {}));
+
+    assertThat(SignOnRules.refusal(claims.person(), claims.groups(), claims.causes()))
+        .contains(cause);
   }
 }

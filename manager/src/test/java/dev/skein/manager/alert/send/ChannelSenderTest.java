@@ -20,6 +20,7 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
+import dev.skein.manager.outbound.ServerAddresses;
 import dev.skein.proto.v1.AlertChannelSpec;
 import dev.skein.proto.v1.AlertFormat;
 import dev.skein.proto.v1.AlertMessage;
@@ -41,6 +42,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Slack, Discord and Telegram can't run here, so their requests are only compared with their
@@ -245,7 +247,11 @@ class ChannelSenderTest {
   void aReceiverThatTricklesIsLeftInTime(String scheme) throws Exception {
     try (var slow = trickling(scheme)) {
       assertThatIOException()
-          .isThrownBy(() -> slow.send(new ChannelSender(Map.of(), Duration.ofSeconds(2)), scheme))
+          .isThrownBy(
+              () ->
+                  slow.send(
+                      new ChannelSender(Map.of(), Duration.ofSeconds(2), InetAddress::getAllByName),
+                      scheme))
           .withMessage("no answer within 2 seconds");
       // On a busy machine the time may end before the connection begins.
       assertThat(!slow.reached.isDone() || slow.left.get()).isTrue();
@@ -320,5 +326,74 @@ class ChannelSenderTest {
   private static AlertChannelSpec at(String scheme, int port) {
     var url = "%s://ann:hunter2@127.0.0.1:%d?from=a@b&to=c@d".formatted(scheme, port);
     return channel(url, scheme.startsWith("smtp") ? ALERT_FORMAT_MAIL : ALERT_FORMAT_JSON);
+  }
+
+  private void refuse(int code, String retryAfter, String body) {
+    server.createContext(
+        "/bot1:hunter2",
+        exchange -> {
+          try (exchange) {
+            var asked = new String(exchange.getRequestBody().readAllBytes(), UTF_8);
+            received.add(new Received(exchange, asked));
+            if (!retryAfter.isEmpty()) {
+              exchange.getResponseHeaders().add("Retry-After", retryAfter);
+            }
+            exchange.sendResponseHeaders(asked.contains("-1001234567890") ? 200 : code, 0);
+            exchange.getResponseBody().write(body.getBytes(UTF_8));
+          }
+        });
+  }
+
+  @Test
+  void aTelegramGroupIsFollowedToItsNewId() throws Exception {
+    refuse(400, "", "{\"ok\":false,\"parameters\":{\"migrate_to_chat_id\":-1001234567890}}");
+
+    var sent = sent(AlertFormat.ALERT_FORMAT_TELEGRAM, HOSTILE);
+
+    assertThat(sent.get("chat_id").getAsString()).isEqualTo("-1001234567890");
+    assertThat(received).hasSize(2);
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          120                           | ''                                | 120
+          ''                            | {"parameters":{"retry_after":35}} | 35
+          0.4                           | ''                                | 1
+          999999999999                  | ''                                | 3600
+          Fri, 31 Dec 2100 23:59:59 GMT | ''                                | 3600
+          Thu, 01 Jan 1970 00:00:00 GMT | ''                                | 0
+          hunter2                       | {"parameters":[                   | 0
+          """)
+  void aRefusalCarriesThePauseThatItAsksFor(String retryAfter, String body, int seconds) {
+    refuse(429, retryAfter, body);
+
+    assertThatIOException()
+        .isThrownBy(() -> sent(AlertFormat.ALERT_FORMAT_TELEGRAM, HOSTILE))
+        .isInstanceOfSatisfying(
+            SendFailure.class, it -> assertThat(it.pause()).hasSeconds(seconds));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"http", "smtp"})
+  void everyAddressOfTheReceiverIsTried(String scheme) throws Exception {
+    // The receiver listens only at the last of these.
+    ServerAddresses.Lookup lookup =
+        _ ->
+            new InetAddress[] {
+              InetAddress.ofLiteral("127.0.0.2"), InetAddress.getLoopbackAddress()
+            };
+    var patient = new ChannelSender(Map.of(), Duration.ofSeconds(20), lookup);
+    var start = scheme.equals("http") ? "HTTP/1.1 401 No\r\n\r\n" : "554 no\r\n";
+    try (var receiver = new EndlessServer(start, "", Duration.ofMillis(20))) {
+      var spec = at(scheme, receiver.socket.getLocalPort());
+      var named = spec.toBuilder().setAddress(spec.getAddress().replace("127.0.0.1", "a.test"));
+
+      assertThatIOException()
+          .isThrownBy(() -> patient.send(named.build(), HOSTILE))
+          .withMessageContaining(scheme.equals("http") ? "HTTP 401" : "(554)");
+    }
   }
 }

@@ -14,6 +14,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import dev.skein.host.process.Programs;
+import dev.skein.manager.outbound.ServerAddresses;
 import dev.skein.proto.v1.AlertMessage;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -26,6 +27,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -196,9 +198,12 @@ class RealReceiversTest {
         new MailSettings(
             "127.0.0.1", port, MailSettings.Tls.STARTTLS, "ann:a", "a@b", List.of("c@d"));
 
-    assertThatIOException()
-        .isThrownBy(() -> MailSender.send(remote, MESSAGE, SSLContext.getDefault()))
-        .withMessageContaining("offers no STARTTLS");
+    var addresses = ServerAddresses.of(remote.host(), InetAddress::getAllByName);
+    try (var socket = MailSocket.connect(remote.host(), port, addresses, Duration.ofSeconds(20))) {
+      assertThatIOException()
+          .isThrownBy(() -> MailSender.send(socket, remote, MESSAGE, SSLContext.getDefault()))
+          .withMessageContaining("offers no STARTTLS");
+    }
     mail(sender, "smtp://" + LOGIN + "@127.0.0.1", "a@example.com");
 
     assertThat(json(get("/api/v1/messages")).get("total").getAsInt()).isEqualTo(1);

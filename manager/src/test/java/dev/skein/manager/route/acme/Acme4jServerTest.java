@@ -41,7 +41,6 @@ class Acme4jServerTest {
   private volatile Function<String, Answer> answers = _ -> new Answer(500, "");
   private HttpServer stub;
   private String base;
-  private AcmeClient client;
   private AcmeServer server;
   private AcmeAccount account;
   private IssuedCertificate issued;
@@ -53,7 +52,7 @@ class Acme4jServerTest {
     stub.createContext("/", this::serve);
     stub.start();
     var config = AcmeConfig.newBuilder().setDirectory(base + "/dir").build();
-    client = new AcmeClient(config, new OutboundProxies(Map.of()));
+    var client = new AcmeClient(config, new OutboundProxies(Map.of()));
     server = new Acme4jServer(client);
     var random = new SecureRandom();
     issued =
@@ -65,7 +64,6 @@ class Acme4jServerTest {
 
   @AfterEach
   void stop() {
-    client.close();
     stub.stop(0);
   }
 

@@ -7,6 +7,7 @@ import dev.skein.host.oci.ArchiveWriter;
 import dev.skein.model.vm.CardName;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.Firmware;
+import dev.skein.proto.v1.NetworkCard;
 import dev.skein.proto.v1.VmExport;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -91,6 +92,13 @@ public final class OvaWriter {
     if (hardware.getTpm()) {
       item(1, "TPM", Map.of("ResourceSubType", "vmware.vtpm"));
     }
+    // VMware and VirtualBox refuse virtio's disks, so the items describe SATA and E1000 instead.
+    if (hardware.getDiskBus() == DiskBus.DISK_BUS_VIRTIO) {
+      config(OvfDescriptor.BUS_KEY, OvfDescriptor.VIRTIO);
+    }
+    if (hardware.getNetworkCard() == NetworkCard.NETWORK_CARD_VIRTIO) {
+      config(OvfDescriptor.CARD_KEY, OvfDescriptor.VIRTIO);
+    }
     config("firmware", hardware.getFirmware() == Firmware.FIRMWARE_UEFI ? "efi" : "bios");
     if (hardware.getSecureBoot()) {
       config("bootOptions.efiSecureBootEnabled", "true");
@@ -127,7 +135,13 @@ public final class OvaWriter {
 
   private void addDisks() {
     var bus = export.getHardware().getDiskBus();
-    var ports = bus == DiskBus.DISK_BUS_IDE ? 2 : 7;
+    // VirtualBox has only one SATA controller.
+    var ports =
+        switch (bus) {
+          case DISK_BUS_IDE -> 2;
+          case DISK_BUS_SCSI, DISK_BUS_SAS, DISK_BUS_PVSCSI -> 7;
+          default -> 30;
+        };
     var controller = 0;
     for (var index = 0; index < export.getDisksCount(); index++) {
       var disk = export.getDisks(index);
@@ -145,8 +159,7 @@ public final class OvaWriter {
               case DISK_BUS_SCSI -> controller(6, "lsilogic", index / ports);
               case DISK_BUS_SAS -> controller(6, "lsilogicsas", index / ports);
               case DISK_BUS_PVSCSI -> controller(6, "VirtualSCSI", index / ports);
-              case DISK_BUS_SATA -> controller(20, "vmware.sata.ahci", index / ports);
-              default -> controller(20, "virtio", index / ports);
+              default -> controller(20, "vmware.sata.ahci", index / ports);
             };
       }
       var file = "ovf:/disk/disk" + index;
@@ -163,11 +176,10 @@ public final class OvaWriter {
   private void addCards() {
     var model =
         switch (export.getHardware().getNetworkCard()) {
-          case NETWORK_CARD_E1000 -> "E1000";
           case NETWORK_CARD_E1000E -> "E1000E";
           case NETWORK_CARD_VMXNET3 -> "VmxNet3";
           case NETWORK_CARD_PCNET -> "PCNet32";
-          default -> "virtio";
+          default -> "E1000";
         };
     for (int number : export.getIdentity().getPluggedList().stream().sorted().toList()) {
       var network = "Network " + (number + 1);

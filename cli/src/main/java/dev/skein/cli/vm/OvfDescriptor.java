@@ -20,6 +20,11 @@ import java.util.stream.Stream;
 
 /// The VM that an OVF descriptor describes, in the hardware that Skein offers. Pure.
 public final class OvfDescriptor {
+  // The optional settings by which Skein's export says that its SATA and E1000 stand for virtio.
+  static final String BUS_KEY = "skein.diskBus";
+  static final String CARD_KEY = "skein.networkCard";
+  static final String VIRTIO = "virtio";
+
   // CIM's resource types.
   private static final String PROCESSOR = "3";
   private static final String MEMORY = "4";
@@ -99,6 +104,7 @@ public final class OvfDescriptor {
     items = items();
     readDisks();
     readDevices();
+    readVirtio();
     readFirmware();
     fitBus();
     var cards = items.stream().filter(item -> item.text("ResourceType").equals(ETHERNET)).toList();
@@ -325,6 +331,21 @@ public final class OvfDescriptor {
             .orElse(subtype);
     return known(model, CARDS)
         .orElseGet(() -> replaced("network card", model, NetworkCard.NETWORK_CARD_E1000));
+  }
+
+  private void readVirtio() {
+    if (hardware.getDiskBus() == DiskBus.DISK_BUS_SATA && standsForVirtio(BUS_KEY)) {
+      hardware.setDiskBus(DiskBus.DISK_BUS_VIRTIO);
+    }
+    if (hardware.getNetworkCard() == NetworkCard.NETWORK_CARD_E1000 && standsForVirtio(CARD_KEY)) {
+      hardware.setNetworkCard(NetworkCard.NETWORK_CARD_VIRTIO);
+    }
+  }
+
+  private boolean standsForVirtio(String key) {
+    return system.all("Config").stream()
+        .anyMatch(
+            each -> each.attribute("key").equals(key) && each.attribute("value").equals(VIRTIO));
   }
 
   private void readFirmware() {

@@ -219,6 +219,12 @@ class ImageImporterTest {
     assertThat(printed.toString(UTF_8)).doesNotContain("manifest", "replaced");
     assertThat(sh("tar -tf it*.ova")).startsWith("erp_1.ovf\nerp_1-disk1.vmdk\n");
 
+    // VirtualBox refuses any other subtype of a controller of type 20, and VMware knows no virtio.
+    assertThat(sh("tar -xOf it*.ova erp_1.ovf"))
+        .doesNotContain(">virtio<")
+        .doesNotContainPattern(
+            "(?<!>vmware.sata.ahci)</rasd:ResourceSubType>\\s*<rasd:ResourceType>20<");
+
     var commands = String.join("\n", BootCommands.of(export.build(), ova.toString(), true));
     sh(commands.replace("kvm:tcg", "tcg") + " -S -display none -monitor stdio <<END\nquit\nEND");
 

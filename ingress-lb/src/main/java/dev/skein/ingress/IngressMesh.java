@@ -1,9 +1,11 @@
 package dev.skein.ingress;
 
+import dev.skein.proto.v1.NodePort;
 import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.proto.v1.ProxyStats;
 import dev.skein.proto.v1.RoutingUpdate;
 import java.net.InetAddress;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -38,6 +40,10 @@ public interface IngressMesh extends AutoCloseable {
   /// Sets the nodes that this node reaches badly or not at all. Their replicas get clients only
   /// when no other is left, and repeatable HTTP requests stop waiting for them.
   void avoid(Set<InetAddress> nodes);
+
+  /// Sets the ports that are left to other programs, and closes those that are open. They count
+  /// neither as listening nor as failed. Blocks like [#apply].
+  void reserve(List<NodePort> ports);
 
   /// Whether routes are served at this port, or would be; tasks must not be assigned it.
   boolean isRoutePort(int port);

@@ -1,6 +1,8 @@
 package dev.skein.overlay;
 
 import dev.skein.model.network.Ports;
+import dev.skein.model.node.NodePorts;
+import dev.skein.proto.v1.NodePort;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
@@ -17,6 +19,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.IntPredicate;
 import java.util.random.RandomGenerator;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Tasks share the node's own network. Each target port becomes a free port of the node; a
@@ -47,6 +50,7 @@ public final class HostTaskNetwork implements TaskNetwork {
   private final IntPredicate published;
   private final Map<String, List<PortConfig>> attached = new HashMap<>();
   private volatile @Nullable Guard guard;
+  private volatile List<NodePort> reserved = List.of();
 
   /// Keeps strangers from the assigned ports.
   public interface Guard {
@@ -74,6 +78,19 @@ public final class HostTaskNetwork implements TaskNetwork {
   /// Whether the port is in the assigned range.
   public static boolean isAssignable(int port) {
     return port >= FIRST_PORT && port <= LAST_PORT;
+  }
+
+  /// Sets the ports that no further task gets.
+  public void reserve(List<NodePort> ports) {
+    reserved = ports;
+  }
+
+  /// The ports of all live tasks, such as `8080/tcp`.
+  public synchronized Set<String> given() {
+    return attached.values().stream()
+        .flatMap(List::stream)
+        .map(port -> name(port, port.getPublishedPort()))
+        .collect(Collectors.toSet());
   }
 
   /// Sets the guard. Call it when all running tasks are adopted.
@@ -231,6 +248,13 @@ public final class HostTaskNetwork implements TaskNetwork {
         }
       }
     }
+    var reservation =
+        NodePorts.find(reserved, port.getProtocol(), number, Ports.address(port).stream().toList());
+    if (reservation != null) {
+      throw new NetworkRejection(
+          "port %s of this node is %s: publish another port"
+              .formatted(name(port, number), NodePorts.reservation(reservation)));
+    }
     var reason = refusal(port.getProtocol(), place(port, number));
     if (reason != null) {
       if (!everyAddress) {
@@ -291,7 +315,10 @@ public final class HostTaskNetwork implements TaskNetwork {
   }
 
   private boolean isFree(Protocol protocol, int port, Set<Integer> taken) {
-    return !taken.contains(port) && !published.test(port) && isFree(protocol, port);
+    return !taken.contains(port)
+        && !published.test(port)
+        && NodePorts.find(reserved, protocol, port, List.of()) == null
+        && isFree(protocol, port);
   }
 
   /// Whether the port can be bound on the node's address, where tasks should listen, and on all

@@ -3,6 +3,7 @@ package dev.skein.overlay;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.model.node.NodePorts;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
@@ -301,5 +302,17 @@ class HostTaskNetworkTest {
       assertThatThrownBy(() -> attach(moved, "t1", List.of(port)))
           .hasMessageContaining("cannot listen on this node's advertised address 192.0.2.77");
     }
+  }
+
+  @Test
+  void aReservedPortIsNeitherAssignedNorPublished() throws Exception {
+    var port = portOf(attach(network(7), "a", List.of(ingress(80, Protocol.PROTOCOL_TCP))));
+    var careful = network(7);
+    careful.reserve(NodePorts.parse(port + "/tcp"));
+
+    assertThat(portOf(attach(careful, "a", List.of(ingress(80, Protocol.PROTOCOL_TCP)))))
+        .isNotEqualTo(port);
+    assertThatThrownBy(() -> attach(careful, "b", List.of(host(80, Protocol.PROTOCOL_TCP, port))))
+        .hasMessageContaining(port + "/tcp of this node is reserved by the daemon's setting");
   }
 }

@@ -11,6 +11,7 @@ import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.NodePort;
 import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.worker.agent.mesh.MeshDriver;
 import dev.skein.worker.route.EncryptedRecord;
@@ -45,6 +46,7 @@ final class NodeIngress {
   private Set<PortKey> unserved = Set.of();
   private volatile Optional<ProxyOutage> proxyOutage = Optional.empty();
   private volatile Set<String> endpointAddresses = Set.of();
+  private volatile List<NodePort> reserved = List.of();
   private volatile boolean closed;
 
   /// @param applied runs after each table
@@ -154,6 +156,19 @@ final class NodeIngress {
   /// See [IngressMesh#avoid].
   void avoid(Set<InetAddress> nodes) {
     mesh.avoid(nodes);
+  }
+
+  /// See [IngressMesh#reserve].
+  void reserve(List<NodePort> ports) {
+    if (!ports.equals(reserved)) {
+      reserved = ports;
+      mesh.reserve(ports);
+    }
+  }
+
+  /// The ports that the mesh has bound, such as `8080/tcp`.
+  Set<String> listening() {
+    return mesh.status().listening().stream().map(PortKey::toString).collect(Collectors.toSet());
   }
 
   boolean isMeshPort(int port) {

@@ -17,6 +17,7 @@ import dev.skein.worker.image.store.WantedImages;
 import dev.skein.worker.local.InProcessGrpcServer;
 import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.NetworkDoctorService;
+import dev.skein.worker.neighbour.HostSurvey;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.volume.job.ExpiredCopySweeper;
 import dev.skein.worker.volume.lease.NodeLeases;
@@ -28,6 +29,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 
 /// Serves the images, volumes and one-off containers of a node outside a swarm: a [WorkerNode]
 /// without agent and mesh. Each takes over what the other has left in the same directory, as after
@@ -36,6 +38,9 @@ public final class StandaloneWorker implements AutoCloseable {
   static final String ONE_OFFS = "one-off";
 
   private final Runtimes runtimes;
+  private final HostTaskNetwork hostPorts;
+  private final HostSurvey survey;
+  private final PeriodicWork surveyor;
   private final NodeNetworks networks;
   private final DockerEngineServices engine;
   private final InProcessGrpcServer local;
@@ -43,13 +48,16 @@ public final class StandaloneWorker implements AutoCloseable {
 
   /// Takes over the one-off containers, removes the tasks of a former swarm, and starts to serve.
   public StandaloneWorker(WorkerConfig config) throws IOException {
+    hostPorts =
+        new HostTaskNetwork(config.address(), config.everyAddress(), config.random(), _ -> false);
+    survey = config.newSurvey();
+    surveyor = new PeriodicWork("host-survey", HostSurvey.PERIOD::toNanos, this::surveyHost);
     networks =
         new NodeNetworks(
             Underlay.of(
                 config.daemonId(), config.address(), config.dataAddress(), config.everyAddress()),
             "",
-            new HostTaskNetwork(
-                config.address(), config.everyAddress(), config.random(), _ -> false),
+            hostPorts,
             config.nanoTime());
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
@@ -64,6 +72,7 @@ public final class StandaloneWorker implements AutoCloseable {
               config.dockerSocket(),
               config.clock());
       networks.update(NetworkUpdate.newBuilder().setComplete(true).build(), () -> {});
+      surveyHost();
       engine.load();
       runtimes.adoptWithoutTasks();
       networks.start();
@@ -76,9 +85,16 @@ public final class StandaloneWorker implements AutoCloseable {
       sweeper = NodeVolumes.sweepAlone(config, runtimes.containers());
       local = new InProcessGrpcServer(services);
     } catch (IOException | RuntimeException e) {
+      survey.close();
       runtimes.close();
       throw e;
     }
+    surveyor.start();
+  }
+
+  private void surveyHost() {
+    survey.refresh(hostPorts::given, Set::of);
+    hostPorts.reserve(survey.reserved());
   }
 
   /// Whether a worker's directory has ever had images, one-off containers or local networks, or its
@@ -118,6 +134,8 @@ public final class StandaloneWorker implements AutoCloseable {
   @Override
   public void close() {
     local.close();
+    surveyor.stop();
+    survey.close();
     sweeper.close();
     engine.close();
     networks.close();

@@ -1,6 +1,8 @@
 package dev.skein.worker;
 
 import dev.skein.proto.v1.GenericResource;
+import dev.skein.proto.v1.NodePort;
+import dev.skein.worker.neighbour.HostSurvey;
 import dev.skein.worker.runtime.DockerSocket;
 import java.net.InetAddress;
 import java.nio.file.Path;
@@ -27,6 +29,7 @@ import java.util.random.RandomGenerator;
 /// @param genericResources the node's resources besides CPU and memory
 /// @param programs directories where tasks of the process runtime find programs, after the system's
 ///     own
+/// @param reservedPorts the ports that are left to other programs
 /// @param dockerSocket when containers get the daemon's socket in place of Docker's
 /// @param allowPrivileged whether containers may be privileged or see the node's processes
 /// @param allowEmulation whether virtual machines may run without KVM
@@ -46,6 +49,7 @@ public record WorkerConfig(
     Map<String, String> labels,
     List<GenericResource> genericResources,
     List<Path> programs,
+    List<NodePort> reservedPorts,
     DockerSocket dockerSocket,
     boolean allowPrivileged,
     boolean allowEmulation,
@@ -58,5 +62,10 @@ public record WorkerConfig(
     labels = Map.copyOf(labels);
     genericResources = List.copyOf(genericResources);
     programs = List.copyOf(programs);
+    reservedPorts = List.copyOf(reservedPorts);
+  }
+
+  HostSurvey newSurvey() {
+    return new HostSurvey(reservedPorts, everyAddress ? null : address, dockerSocket, nanoTime);
   }
 }

@@ -35,6 +35,7 @@ import dev.skein.worker.image.service.ImageService;
 import dev.skein.worker.local.InProcessGrpcServer;
 import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.NetworkDoctorService;
+import dev.skein.worker.neighbour.HostSurvey;
 import dev.skein.worker.route.EncryptedRecord;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferConfig;
@@ -80,6 +81,8 @@ public final class WorkerNode implements AutoCloseable {
   private final Tunnel tunnel;
   private final TunnelKeyCopy tunnelKey;
   private final HostTaskNetwork hostPorts;
+  private final HostSurvey survey;
+  private final PeriodicWork surveyor;
   private final NodeNetworks networks;
   private final InProcessGrpcServer local;
   private final NodeDescriber describer;
@@ -130,6 +133,8 @@ public final class WorkerNode implements AutoCloseable {
             runtimes.volumes(), config.nodeId(), config.directory().resolve("has-volumes"));
     hostPorts =
         new HostTaskNetwork(address, config.everyAddress(), config.random(), this::isMeshPort);
+    survey = config.newSurvey();
+    surveyor = new PeriodicWork("host-survey", HostSurvey.PERIOD::toNanos, this::surveyAgain);
     networks =
         new NodeNetworks(
             Underlay.of(
@@ -270,6 +275,7 @@ public final class WorkerNode implements AutoCloseable {
   private void takeOver(WorkerConfig config, ManagerConnector connector, AgentListener listener) {
     try {
       networks.serveNames();
+      surveyHost();
       engine.load();
       ingress.restoreRoutes();
       var made =
@@ -304,6 +310,7 @@ public final class WorkerNode implements AutoCloseable {
       made.hooks().checkDiskWith(checker::diskFails);
       made.hooks().whenAlone(() -> blocking.execute(tunnelKey::restore));
       made.start();
+      surveyor.start();
     } catch (IOException e) {
       agent.future().completeExceptionally(e);
       // A daemon that ends and is restarted is better than tasks without one.
@@ -344,6 +351,20 @@ public final class WorkerNode implements AutoCloseable {
   /// Tells the managers at once when the set of unserved ports changes.
   private synchronized void noteUnserved() {
     if (ingress.refreshOutages()) {
+      describeAnew();
+    }
+  }
+
+  /// Returns whether anything has changed.
+  private boolean surveyHost() {
+    var changed = survey.refresh(hostPorts::given, ingress::listening);
+    hostPorts.reserve(survey.reserved());
+    ingress.reserve(survey.reserved());
+    return changed;
+  }
+
+  private void surveyAgain() {
+    if (surveyHost()) {
       describeAnew();
     }
   }
@@ -407,6 +428,7 @@ public final class WorkerNode implements AutoCloseable {
     description.setBoot(reboot.describe());
     ingress.describe(description);
     checker.describe(description);
+    description.setHost(survey.host());
     return description.build();
   }
 
@@ -524,6 +546,7 @@ public final class WorkerNode implements AutoCloseable {
   public void close() {
     ingress.stopApplying();
     watcher.stop();
+    surveyor.stop();
     meter.stop();
     checker.stop();
     imageCollector.stop();
@@ -538,6 +561,7 @@ public final class WorkerNode implements AutoCloseable {
     engine.close();
     Threads.join(takeover);
     agent.tell(Agent::close);
+    survey.close();
     tunnelKey.close();
     ingress.stopProbing();
     forwarder.close();

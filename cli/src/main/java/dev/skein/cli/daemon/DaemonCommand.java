@@ -16,14 +16,17 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.common.text.Quantity;
+import dev.skein.common.text.UserText;
 import dev.skein.host.jvm.CarrierThreads;
 import dev.skein.host.jvm.IdleMemory;
 import dev.skein.host.process.DaemonPriority;
+import dev.skein.model.node.NodePorts;
 import dev.skein.node.Daemon;
 import dev.skein.node.process.DaemonOptions;
 import dev.skein.node.process.FailFast;
 import dev.skein.node.swarm.TaskLeftovers;
 import dev.skein.proto.v1.GenericResource;
+import dev.skein.proto.v1.NodePort;
 import dev.skein.state.ratis.RatisLogging;
 import dev.skein.state.seal.BoringSsl;
 import dev.skein.worker.GenericResources;
@@ -36,6 +39,7 @@ import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -48,6 +52,9 @@ public final class DaemonCommand implements CommandProvider {
   /// Prints a stack trace for each message that is too large, and strangers can send those. The
   /// sender is told.
   private static final Logger RPC_STREAMS = Logger.getLogger("io.grpc.netty.NettyServerStream");
+
+  /// Leaves room for sshd's ports in the node's description.
+  private static final int RESERVED_PORTS_MAX = NodePorts.LISTED_MAX / 2;
 
   @Override
   public String name() {
@@ -95,6 +102,11 @@ public final class DaemonCommand implements CommandProvider {
                 "bytes",
                 "Limit for sending on the transfer port, per second, such as 50m (default none)",
                 Quantity::bytes),
+            Flag.list(
+                "reserved-port",
+                "port",
+                "Port that this node leaves to other programs, such as 80/tcp; a bare number means"
+                    + " TCP and UDP"),
             Flag.bool("no-remote-upgrade", "Refuse the packages of 'skein swarm upgrade'"),
             Flag.bool(
                 "allow-privileged",
@@ -183,6 +195,7 @@ public final class DaemonCommand implements CommandProvider {
         hostname(arguments),
         labels(arguments),
         genericResources(arguments),
+        reservedPorts(arguments),
         dockerSocket(context, arguments),
         arguments.is("allow-privileged"),
         arguments.is("allow-emulation")
@@ -200,6 +213,25 @@ public final class DaemonCommand implements CommandProvider {
       throw new IllegalArgumentException("must be a port from 1 to 65535, or 0 for any free one");
     }
     return Integer.valueOf(text);
+  }
+
+  private static List<NodePort> reservedPorts(Arguments arguments) {
+    var ports = new LinkedHashSet<NodePort>();
+    for (var text : arguments.texts("reserved-port")) {
+      try {
+        ports.addAll(NodePorts.parse(text));
+      } catch (IllegalArgumentException e) {
+        throw new UsageException(
+            "invalid --reserved-port \"%s\": it %s"
+                .formatted(UserText.oneLine(text), e.getMessage()));
+      }
+    }
+    if (ports.size() > RESERVED_PORTS_MAX) {
+      throw new UsageException(
+          "--reserved-port names %d ports, and the limit is %d"
+              .formatted(ports.size(), RESERVED_PORTS_MAX));
+    }
+    return List.copyOf(ports);
   }
 
   private static DockerSocket.Mode dockerSocket(CommandContext context, Arguments arguments) {

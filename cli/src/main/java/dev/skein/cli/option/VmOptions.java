@@ -60,7 +60,8 @@ public final class VmOptions {
           row(VM, "MachineType", TEXT, "x-skein.vm.machine_type", "Machine Type")
               .flag("machine-type", "QEMU's machine type, for example pc-q35-7.2"),
           row(VM, "CPUModel", TEXT, "x-skein.vm.cpu_model", "CPU Model")
-              .flag("cpu-model", "QEMU's CPU model, for example Nehalem"),
+              .flag(
+                  "cpu-model", "QEMU's CPU model and flags, for example Nehalem or Westmere,+pcid"),
           row(VM, "BootCDROM", SWITCH, "x-skein.vm.boot_cdrom", "Boot CD-ROM")
               .flag("boot-cdrom", "Boot a virtual machine's first disc before its disk"),
           row(VM, "SSHKeys", VmOptionTypes.SSH_KEYS, "x-skein.vm.ssh_keys", "SSH Key")

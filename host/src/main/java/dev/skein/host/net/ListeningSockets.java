@@ -16,31 +16,60 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/// Finds the TCP addresses at which a process and its descendants listen, in `/proc`.
+/// Finds the addresses at which programs listen, in `/proc`.
 public final class ListeningSockets {
   private static final String LISTEN = "0A";
+
+  /// The state of a UDP socket that has no peer.
+  private static final String UNCONNECTED = "07";
 
   /// The search ends after this many descriptors of one process. Servers listen early.
   private static final int DESCRIPTORS_MAX = 1_024;
 
+  /// @param protocol `tcp` or `udp`
+  /// @param target what a descriptor of the socket links to
+  public record Listener(String protocol, InetSocketAddress address, String target) {}
+
   private ListeningSockets() {}
 
-  /// Leaves out what it can't read, such as the sockets of a process that has just ended.
+  /// The TCP and UDP listeners of all programs in a process's network namespace.
+  public static List<Listener> beside(long pid) {
+    return Stream.concat(listeners(pid, "tcp").stream(), listeners(pid, "udp").stream()).toList();
+  }
+
+  /// Those of the listeners that this process holds itself.
+  public static List<Listener> heldBy(long pid, List<Listener> listeners) {
+    var held = new HashSet<String>();
+    addDescriptors(pid, held);
+    return listeners.stream().filter(each -> held.contains(each.target)).toList();
+  }
+
+  /// The TCP addresses of a process and its descendants. Leaves out what it can't read, such as the
+  /// sockets of a process that has just ended.
   public static List<InetSocketAddress> of(long pid) {
     var held = new HashSet<String>();
     ProcessHandle.of(pid).stream()
         .flatMap(process -> Stream.concat(Stream.of(process), process.descendants()))
         .forEach(process -> addDescriptors(process.pid(), held));
-    var found = new ArrayList<InetSocketAddress>();
-    for (var table : List.of("tcp", "tcp6")) {
+    return listeners(pid, "tcp").stream()
+        .filter(each -> held.contains(each.target))
+        .map(Listener::address)
+        .toList();
+  }
+
+  private static List<Listener> listeners(long pid, String protocol) {
+    var found = new ArrayList<Listener>();
+    for (var table : List.of(protocol, protocol + "6")) {
       try (var lines = Files.lines(Path.of("/proc/" + pid + "/net", table))) {
-        // The kernel lists the listening sockets before the connections.
-        lines
-            .skip(1)
-            .map(line -> List.of(line.strip().split(" +")))
-            .takeWhile(fields -> fields.get(3).equals(LISTEN))
-            .filter(fields -> held.contains("socket:[" + fields.get(9) + "]"))
-            .forEach(fields -> found.add(address(fields.get(1))));
+        var rows = lines.skip(1).map(line -> List.of(line.strip().split(" +")));
+        // The kernel lists TCP's listening sockets before the connections.
+        var listening =
+            protocol.equals("tcp")
+                ? rows.takeWhile(fields -> fields.get(3).equals(LISTEN))
+                : rows.filter(fields -> fields.get(3).equals(UNCONNECTED));
+        listening
+            .map(row -> new Listener(protocol, address(row.get(1)), "socket:[" + row.get(9) + "]"))
+            .forEach(found::add);
       } catch (IOException | UncheckedIOException e) {
         // The process has ended, or the kernel has no IPv6.
       }

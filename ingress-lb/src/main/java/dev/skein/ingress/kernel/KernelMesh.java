@@ -11,6 +11,7 @@ import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.proxy.ProxyMesh;
 import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.NodePort;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.ProxyOutage;
@@ -22,6 +23,7 @@ import java.net.InetAddress;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -195,7 +197,7 @@ public final class KernelMesh implements IngressMesh {
     }
   }
 
-  /// Makes the kernel's rules match the table. A port that another program has bound gets none.
+  /// Makes the kernel's rules match the table. A port that the proxy has not bound gets none.
   private void write(MeshStatus status) throws IOException {
     if (closed || table == null) {
       return;
@@ -211,7 +213,7 @@ public final class KernelMesh implements IngressMesh {
           plan = new Planned(port, PortChain.of(port, config.address(), this::reach));
         }
         plans.put(port.key(), plan);
-        if (isSctp(port.key()) || !status.failed().containsKey(port.key())) {
+        if (isSctp(port.key()) || status.listening().contains(port.key())) {
           plan.chain().ifPresent(chain -> chains.put(chain.port(), chain));
         }
       }
@@ -322,6 +324,14 @@ public final class KernelMesh implements IngressMesh {
   @Override
   public CompletableFuture<Void> route(RoutingUpdate update) {
     return proxy.route(update);
+  }
+
+  @Override
+  public synchronized void reserve(List<NodePort> ports) {
+    proxy.reserve(ports);
+    if (!closed && table != null) {
+      follow(proxy.status());
+    }
   }
 
   @Override

@@ -145,6 +145,11 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
     return failure;
   }
 
+  /// Whether the port is left to another program.
+  boolean isReserved() {
+    return false;
+  }
+
   /// @param http the HTTP proxy's counters of all ports and routes
   final MeshStats.Port stats(List<HttpCounters> http) {
     var own =

@@ -11,7 +11,9 @@ import dev.skein.ingress.balance.TaskConnectionTable;
 import dev.skein.ingress.process.ProxyCommand;
 import dev.skein.ingress.process.ProxySupervisor;
 import dev.skein.ingress.socket.DescriptorBudget;
+import dev.skein.model.node.NodePorts;
 import dev.skein.proto.v1.HttpCounters;
+import dev.skein.proto.v1.NodePort;
 import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.proto.v1.ProxyStats;
 import dev.skein.proto.v1.RoutingUpdate;
@@ -59,6 +61,7 @@ public final class ProxyMesh implements IngressMesh {
   private @Nullable MultiThreadIoEventLoopGroup group;
   private List<MeshLoop> loops = List.of();
   private Set<InetAddress> lost = Set.of();
+  private List<NodePort> reserved = List.of();
   private int turn;
   private boolean closed;
 
@@ -164,6 +167,16 @@ public final class ProxyMesh implements IngressMesh {
   }
 
   @Override
+  public synchronized void reserve(List<NodePort> ports) {
+    reserved = List.copyOf(ports);
+    applyAgain();
+  }
+
+  private boolean isReserved(PortKey key, Set<InetAddress> addresses) {
+    return NodePorts.find(reserved, key.protocol(), key.port(), addresses) != null;
+  }
+
+  @Override
   public boolean isRoutePort(int port) {
     return proxies.routePorts().contains(port);
   }
@@ -198,7 +211,7 @@ public final class ProxyMesh implements IngressMesh {
       }
       if (failure == null) {
         listening.add(listener.key);
-      } else {
+      } else if (!listener.isReserved()) {
         failed.put(listener.key, failure);
       }
     }
@@ -255,7 +268,8 @@ public final class ProxyMesh implements IngressMesh {
     ports.forEach(port -> wanted.put(port.key(), port.addresses()));
     var closing = new ArrayList<CompletableFuture<Void>>();
     for (var listener : List.copyOf(listeners.values())) {
-      if (!listener.addresses.equals(wanted.get(listener.key))) {
+      if (!listener.addresses.equals(wanted.get(listener.key))
+          || listener.isReserved() != isReserved(listener.key, listener.addresses)) {
         listeners.remove(listener.key);
         closing.add(listener.close());
         listener.dropEndpoints(tasks);
@@ -275,6 +289,9 @@ public final class ProxyMesh implements IngressMesh {
   }
 
   private PortListener listener(PublishedPort port, MeshLoop loop) {
+    if (isReserved(port.key(), port.addresses())) {
+      return new UnservedPort(port, config, loop, descriptors, null);
+    }
     if (!Epoll.isAvailable()) {
       return new UnservedPort(port, config, loop, descriptors, noEpoll(port.key()));
     }

@@ -2,11 +2,14 @@ package dev.skein.ingress.kernel;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.ingress.Await;
 import dev.skein.ingress.Endpoint;
+import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.balance.SourceIpAffinity;
+import dev.skein.model.node.NodePorts;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.ProxyProtocol;
 import dev.skein.proto.v1.SessionAffinity;
@@ -22,6 +25,8 @@ import java.nio.file.Path;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -304,5 +309,23 @@ class BothMeshesTest {
               KernelTestbed.CLIENT, client.socket.getLocalPort());
       assertThatThrownBy(site.first::ask).isInstanceOf(SocketException.class);
     }
+  }
+
+  @Test
+  void aReservedPortIsLeftToOthersAndIsNoFailure() throws Exception {
+    var port = site.first.mesh.status().listening().iterator().next();
+
+    site.first.mesh.reserve(NodePorts.parse(String.valueOf(port.port())));
+    site.apply(near);
+
+    assertThat(site.first.mesh.status()).isEqualTo(new MeshStatus(Set.of(), Map.of()));
+    assertThatIOException().isThrownBy(site.first::ask).withMessageContaining("refused");
+    assertThat(site.second.ask()).startsWith("near");
+    site.apply(far, near.draining());
+    Await.until("the node lets go", () -> site.first.drained.contains("near"));
+
+    site.first.mesh.reserve(List.of());
+
+    assertThat(site.first.ask()).startsWith("far");
   }
 }

@@ -133,6 +133,7 @@ public final class Admission {
     }
     var warnings = new ArrayList<>(admitted.warnings());
     warnings.addAll(VolumeWarnings.of(state, admitted));
+    warnings.addAll(HostWarnings.of(state, admitted));
     return admitted.with(warnings);
   }
 

@@ -9,6 +9,7 @@ import dev.skein.common.net.Cidr;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.SpecLimits;
+import dev.skein.manager.network.HostNetworks;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.ObjectLookup;
@@ -99,11 +100,19 @@ final class NetworkAdmission implements KindRules<Network> {
     return warnings;
   }
 
-  /// A warning for each subnet that contains a node's address. No task has an address in `ingress`.
+  /// A warning for each subnet that contains a node's address or hides its network. No task has an
+  /// address in `ingress`.
   private static Stream<String> coveredNodes(ClusterState state, Network network) {
+    var hosts = new HostNetworks(state);
+    var advice = ": choose another one with --subnet, or with ipam in a Compose file";
     return network.getSubnetsList().stream()
         .filter(_ -> !network.getSpec().getIngress())
-        .flatMap(config -> coveredNode(state, config.getSubnet()).stream());
+        .map(IpamConfig::getSubnet)
+        .flatMap(
+            subnet ->
+                coveredNode(state, subnet)
+                    .or(() -> hosts.hiddenBy(subnet).map(text -> text + advice))
+                    .stream());
   }
 
   private static Optional<String> coveredNode(ClusterState state, String subnet) {
@@ -261,7 +270,7 @@ final class NetworkAdmission implements KindRules<Network> {
     }
   }
 
-  /// Skips subnets that contain a node's address: tasks in them could not reach that node.
+  /// Skips subnets with a node's address or network: tasks in them could not reach those.
   private static String fromPool(ClusterState state) throws Rejection {
     var used = new ArrayList<Cidr>();
     Stream.concat(
@@ -274,7 +283,7 @@ final class NetworkAdmission implements KindRules<Network> {
         .forEach(address -> used.add(new Cidr(address, Integer.SIZE)));
     var pools = NetworkCatalog.pools(state);
     var size = NetworkCatalog.subnetSize(state);
-    var free = Subnet.firstFree(pools, size, used);
+    var free = new HostNetworks(state).firstFree(pools, size, used);
     if (free == null) {
       throw exhausted(
           "the address pools %s have no free /%d subnet: remove a network, or name a --subnet",

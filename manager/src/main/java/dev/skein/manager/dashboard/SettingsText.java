@@ -5,6 +5,7 @@ import dev.skein.common.text.LetterCase;
 import dev.skein.common.text.Quantity;
 import dev.skein.manager.query.ObjectView;
 import dev.skein.manager.stack.RevisionDiff;
+import dev.skein.model.node.NodePorts;
 import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Fact;
 import dev.skein.proto.v1.Node;
@@ -152,6 +153,9 @@ final class SettingsText {
     sheet.add("Certificate expires", node.getCertificateExpiresAt());
     var labels = new TreeMap<>(description.getEngine().getLabelsMap()).entrySet();
     sheet.add("Engine labels", labels.stream().map(each -> each.getKey() + ": " + each.getValue()));
+    sheet.add(
+        "Reserved ports",
+        description.getHost().getReservedPortsList().stream().map(NodePorts::text).distinct());
     sheet.add(
         "Unavailable",
         description.getCapabilitiesList().stream()

@@ -475,4 +475,42 @@ class NetworkTest {
     return Objects.requireNonNull(world.settle().state().node(nodeId))
         .getContainerAttachmentsList();
   }
+
+  private void reaches(String node, String... networks) {
+    world.node(
+        node,
+        builder -> {
+          builder.getDescriptionBuilder().getHostBuilder().addAllNetworks(List.of(networks));
+          return builder;
+        });
+  }
+
+  private List<String> warnings(NetworkSpec.Builder spec) throws Rejection {
+    var asked = Network.newBuilder().setSpec(spec).build();
+    return new NetworkAdmission().create(world.state(), asked, "id").warnings();
+  }
+
+  @Test
+  void aNewSubnetAvoidsTheNetworksOfEveryNode() throws Rejection {
+    reaches("n1", "10.8.1.0/24", "fd00::/64");
+    reaches("n2", "10.8.2.0/23", "10.8.4.7/32");
+
+    assertThat(warnings(spec("a"))).isEmpty();
+    assertThat(network(spec("a")).getSubnets(0).getSubnet()).isEqualTo("10.8.5.0/24");
+    assertThat(warnings(spec("b", "10.8.3.0/24", "10.9.0.0/24", "fd00::/48")))
+        .satisfiesExactly(
+            first ->
+                assertThat(first).contains("10.8.3.0/24 overlaps the network 10.8.2.0/23", "n2"),
+            second -> assertThat(second).contains("fd00::/48 overlaps", "n1"));
+  }
+
+  @Test
+  void aRouteThatCoversThePoolGivesWayWithAWarning() throws Rejection {
+    reaches("n1", "10.0.0.0/8", "10.8.1.0/24");
+
+    assertThat(warnings(spec("a")))
+        .singleElement()
+        .asString()
+        .contains("10.8.2.0/24 overlaps the network 10.0.0.0/8");
+  }
 }

@@ -2,14 +2,17 @@ package dev.skein.node.address;
 
 import dev.skein.api.http.ApiException;
 import dev.skein.common.net.Cidr;
+import dev.skein.model.network.Subnet;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.InitRequest;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// Checks the network settings of `swarm init`. The limits are Docker's.
 public final class DataPathRules {
+  private static final String SPARE_POOL = "172.16.0.0/12";
   private static final int SUBNET_MAX = 29;
   private static final int PORT_MIN = 1024;
   private static final int PORT_MAX = 49_151;
@@ -18,8 +21,9 @@ public final class DataPathRules {
 
   /// A cluster with only these settings.
   ///
+  /// @param hostNetworks the networks that the first node reaches
   /// @throws ApiException 400 if a setting is invalid
-  public static Cluster.Builder of(InitRequest request) {
+  public static Cluster.Builder of(InitRequest request, List<Cidr> hostNetworks) {
     var port = request.getDataPathPort();
     if (port != 0 && (port < PORT_MIN || port > PORT_MAX)) {
       throw refused("DataPathPort %d is not between %d and %d".formatted(port, PORT_MIN, PORT_MAX));
@@ -31,7 +35,7 @@ public final class DataPathRules {
     var pools = new ArrayList<Cidr>();
     for (var text :
         request.getDefaultAddrPoolCount() == 0
-            ? List.of(Defaults.ADDRESS_POOL)
+            ? List.of(defaultPool(size, hostNetworks))
             : request.getDefaultAddrPoolList()) {
       pools.add(pool(text.strip(), size, pools));
     }
@@ -39,6 +43,15 @@ public final class DataPathRules {
         .addAllDefaultAddrPool(pools.stream().map(Cidr::toString).toList())
         .setSubnetSize(size)
         .setDataPathPort(port == 0 ? Defaults.DATA_PATH_PORT : port);
+  }
+
+  /// Some providers route all of the usual pool to their private network.
+  private static String defaultPool(int size, List<Cidr> hostNetworks) {
+    return Stream.of(Defaults.ADDRESS_POOL, SPARE_POOL)
+        .filter(pool -> Cidr.parse(pool).prefixLength() <= size)
+        .filter(pool -> Subnet.firstFree(List.of(Cidr.parse(pool)), size, hostNetworks) != null)
+        .findFirst()
+        .orElse(Defaults.ADDRESS_POOL);
   }
 
   private static Cidr pool(String text, int size, List<Cidr> others) {

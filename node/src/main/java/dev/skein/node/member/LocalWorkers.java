@@ -185,6 +185,7 @@ public final class LocalWorkers {
         options.labels(),
         options.genericResources(),
         options.programs(),
+        options.reservedPorts(),
         new DockerSocket(options.dockerSocket(), socket),
         options.allowPrivileged(),
         options.allowEmulation(),

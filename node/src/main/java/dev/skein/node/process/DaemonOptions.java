@@ -2,6 +2,7 @@ package dev.skein.node.process;
 
 import dev.skein.api.http.ApiConfig;
 import dev.skein.proto.v1.GenericResource;
+import dev.skein.proto.v1.NodePort;
 import dev.skein.worker.runtime.DockerSocket;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -19,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// @param hostname the node's name in the swarm
 /// @param labels engine labels, for placement
 /// @param genericResources resources besides CPU and memory, for reservations
+/// @param reservedPorts the ports that are left to other programs
 /// @param dockerSocket when containers get the daemon's socket in place of Docker's
 /// @param allowPrivileged whether containers may be privileged or see the node's processes
 /// @param allowEmulation whether virtual machines may run without KVM
@@ -36,6 +38,7 @@ public record DaemonOptions(
     String hostname,
     Map<String, String> labels,
     List<GenericResource> genericResources,
+    List<NodePort> reservedPorts,
     DockerSocket.Mode dockerSocket,
     boolean allowPrivileged,
     boolean allowEmulation,

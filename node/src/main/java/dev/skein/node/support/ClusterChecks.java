@@ -9,6 +9,8 @@ import dev.skein.common.net.NumericAddress;
 import dev.skein.common.net.PublicAddresses;
 import dev.skein.common.time.Times;
 import dev.skein.manager.image.query.ImageProblems;
+import dev.skein.manager.network.HostNetworks;
+import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
@@ -68,6 +70,7 @@ final class ClusterChecks {
     }
     findings.addAll(volumes(state, now));
     findings.addAll(encryption(state));
+    findings.addAll(subnets(state));
     if (cluster.hasRootRotation()) {
       findings.add(
           warning(
@@ -132,6 +135,21 @@ final class ClusterChecks {
         "the nodes talk over public addresses (%s), and the traffic of routes and published ports crosses them in plain text. Run \"skein swarm update --encrypt\"."
             .formatted(some(exposed, NAMES_MAX));
     return List.of(warning("encryption", detail).toBuilder().setAdvisory(true).build());
+  }
+
+  private static List<Finding> subnets(ClusterState state) {
+    var hosts = new HostNetworks(state);
+    var findings = new ArrayList<Finding>();
+    for (var network : NetworkCatalog.all(state)) {
+      for (var hidden :
+          NetworkCatalog.isPredefined(network) ? List.<String>of() : hosts.hiddenBy(network)) {
+        var detail =
+            "network %s: %s. If they must, move its services to a network with another subnet."
+                .formatted(network.getSpec().getName(), hidden);
+        findings.add(warning("subnets", detail).toBuilder().setAdvisory(true).build());
+      }
+    }
+    return findings.stream().limit(NAMES_MAX).toList();
   }
 
   private static boolean isPublic(String text) {

@@ -8,6 +8,7 @@ import static dev.skein.node.support.Findings.warning;
 
 import com.sun.management.UnixOperatingSystemMXBean;
 import dev.skein.host.file.DiskSpace;
+import dev.skein.model.node.NodePorts;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.tunnel.Tunnels;
@@ -15,6 +16,7 @@ import dev.skein.overlay.wiring.KernelSupport;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Diagnosis.Finding;
+import dev.skein.proto.v1.NodeHost;
 import dev.skein.worker.WorkerNode;
 import dev.skein.worker.runtime.container.ContainerdCheck;
 import java.io.IOException;
@@ -135,6 +137,13 @@ final class DoctorHostChecks {
     return warnings.entrySet().stream()
         .map(each -> warning("tasks", some(each.getValue(), NAMES_MAX) + ": " + each.getKey()))
         .toList();
+  }
+
+  static List<Finding> reservedPorts(NodeHost host) {
+    var ports = host.getReservedPortsList().stream().map(NodePorts::text).distinct().toList();
+    return ports.isEmpty()
+        ? List.of()
+        : List.of(ok("reserved ports", "left to other programs: " + some(ports, NAMES_MAX)));
   }
 
   static List<Finding> seals(List<String> stray) {

@@ -90,6 +90,8 @@ final class NodeChecks {
             "image transfers", () -> MemberChecks.transfers(worker.transfers().probe(), encrypted));
         checks.put("volumes", () -> DoctorHostChecks.seals(worker.straySeals()));
       }
+      checks.put(
+          "reserved ports", () -> DoctorHostChecks.reservedPorts(worker.description().getHost()));
       checks.put("tasks", () -> DoctorHostChecks.tasks(worker.taskWarnings()));
       checks.put("overlay traffic", () -> overlay(worker));
     }

@@ -1,7 +1,10 @@
 package dev.skein.node.swarm;
 
 import dev.skein.api.http.ApiException;
+import dev.skein.common.net.Cidr;
 import dev.skein.common.time.Times;
+import dev.skein.host.net.HostRoutes;
+import dev.skein.host.net.Namespace;
 import dev.skein.manager.Bootstrap;
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.admission.Admission;
@@ -44,6 +47,7 @@ import dev.skein.state.seal.UnlockKey;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Instant;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -75,7 +79,7 @@ public record SwarmFounder(
     requireValid(request);
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
     var dataAddress = DataPathRules.address(request.getDataPathAddr());
-    var settings = DataPathRules.of(request);
+    var settings = DataPathRules.of(request, hostNetworks());
     requireUsable(addresses, request.getSpec().getTunnel().getEnabled());
     requireTunnel(addresses, request.getSpec().getTunnel(), settings.getDataPathPort());
     var now = SystemClock.WALL.instant();
@@ -131,6 +135,15 @@ public record SwarmFounder(
           restored.manager().startFrom(state);
           var _ = awaitLeader(restored);
         });
+  }
+
+  private static List<Cidr> hostNetworks() {
+    try {
+      return HostRoutes.networks(Namespace.HOST);
+    } catch (IOException e) {
+      // A node without `ip` has no overlay networks either.
+      return List.of();
+    }
   }
 
   private NodeIdentity firstIdentity(Cluster cluster, Instant now) {

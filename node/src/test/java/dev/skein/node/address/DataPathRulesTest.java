@@ -4,8 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.api.http.ApiException;
+import dev.skein.common.net.Cidr;
 import dev.skein.proto.v1.InitRequest;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /// What `swarm init` takes for the networks to come.
@@ -13,7 +15,7 @@ final class DataPathRulesTest {
 
   @Test
   void whatIsNotGivenIsAsDockerHasIt() {
-    var cluster = DataPathRules.of(InitRequest.getDefaultInstance()).build();
+    var cluster = DataPathRules.of(InitRequest.getDefaultInstance(), List.of()).build();
     assertThat(cluster.getDefaultAddrPoolList()).containsExactly("10.0.0.0/8");
     assertThat(cluster.getSubnetSize()).isEqualTo(24);
     assertThat(cluster.getDataPathPort()).isEqualTo(4789);
@@ -37,7 +39,8 @@ final class DataPathRulesTest {
                 .setSubnetSize(size)
                 .setDataPathPort(port)
                 .addAllDefaultAddrPool(List.of(pools))
-                .build())
+                .build(),
+            List.of())
         .build();
   }
 
@@ -45,5 +48,17 @@ final class DataPathRulesTest {
     assertThatThrownBy(() -> of(size, port, pools))
         .isInstanceOf(ApiException.class)
         .hasMessageContaining(reason);
+  }
+
+  @Test
+  void theDefaultPoolIsAnotherOnlyIfTheHostRoutesAllOfIt() {
+    assertThat(defaultPool("10.0.0.0/16")).isEqualTo("10.0.0.0/8");
+    assertThat(defaultPool("10.0.0.0/8", "172.17.0.0/16")).isEqualTo("172.16.0.0/12");
+    assertThat(defaultPool("10.0.0.0/8", "172.16.0.0/12")).isEqualTo("10.0.0.0/8");
+  }
+
+  private static String defaultPool(String... networks) {
+    var ranges = Stream.of(networks).map(Cidr::parse).toList();
+    return DataPathRules.of(InitRequest.getDefaultInstance(), ranges).getDefaultAddrPool(0);
   }
 }

@@ -122,6 +122,7 @@ final class RecoveryAdviceTest {
             "n1",
             Map.of(),
             List.of(),
+            List.of(),
             DockerSocket.Mode.NEVER,
             false,
             false,

@@ -12,6 +12,7 @@ import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.Diagnosis.Severity;
 import dev.skein.proto.v1.HolderState;
 import dev.skein.proto.v1.Image;
+import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Pong;
@@ -136,6 +137,29 @@ class ChecksTest {
         .hasSize(warns ? 1 : 0)
         .allMatch(finding -> result(finding).equals("warning") && finding.getAdvisory())
         .allMatch(finding -> finding.getDetail().contains("skein swarm update --encrypt"));
+  }
+
+  @Test
+  void aNetworkThatHidesANodesNetworkIsNamed() {
+    var node = Node.newBuilder().setId("a");
+    node.getDescriptionBuilder().getHostBuilder().addNetworks("10.0.0.0/23");
+    var network = Network.newBuilder().setId("n").setVni(5_000);
+    network.getSpecBuilder().setName("shop_default");
+    network.addSubnetsBuilder().setSubnet("10.0.1.0/24");
+    var creation =
+        ChangeSets.of(
+            NOW,
+            ChangeSets.create(Cluster.newBuilder().setId("c").build()),
+            ChangeSets.create(node.build()),
+            ChangeSets.create(Kinds.NETWORK, network.build()));
+    var state = ClusterState.empty().apply(1, List.of(creation)).state();
+
+    assertThat(ClusterChecks.of(state, List.of(), NOW))
+        .filteredOn(finding -> finding.getCheck().equals("subnets") && finding.getAdvisory())
+        .map(finding -> finding.getDetail())
+        .singleElement()
+        .asString()
+        .contains("shop_default: subnet 10.0.1.0/24 overlaps the network 10.0.0.0/23");
   }
 
   @Test

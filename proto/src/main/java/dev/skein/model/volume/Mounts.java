@@ -9,6 +9,7 @@ import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 
@@ -22,6 +23,10 @@ public final class Mounts {
 
   /// The label of a volume that names the mount point of the disk on which it is kept.
   public static final String DISK_LABEL = "skein.disk";
+
+  /// The paths of Docker's socket.
+  public static final Set<String> DOCKER_SOCKETS =
+      Set.of("/var/run/docker.sock", "/run/docker.sock");
 
   private static final int MOUNTS_MAX = 256;
   private static final int PATH_CHARS_MAX = 4_095;

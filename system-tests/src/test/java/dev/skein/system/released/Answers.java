@@ -42,6 +42,7 @@ public final class Answers {
           "/info.Warnings[]",
           "/info.Runtimes.",
           "/system/df.Images[]",
+          "/skein/v1/node.Description.Host.",
           "/skein/v1/node.Description.Interfaces");
 
   private static final Pattern TYPE = Pattern.compile("(?m)^# TYPE (\\w+) (\\w+)$");

@@ -1,12 +1,13 @@
 package dev.skein.worker.runtime;
 
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.ContainerSpec;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
 /// Gives containers the daemon's own socket where they bind Docker's.
@@ -15,8 +16,6 @@ import java.util.concurrent.CompletableFuture;
 public record DockerSocket(Mode mode, CompletableFuture<Path> socket) {
   /// Leaves all mounts as they are.
   public static final DockerSocket OFF = new DockerSocket(Mode.NEVER, new CompletableFuture<>());
-
-  private static final Set<String> PATHS = Set.of("/var/run/docker.sock", "/run/docker.sock");
 
   /// When to stand in for Docker.
   public enum Mode {
@@ -28,7 +27,7 @@ public record DockerSocket(Mode mode, CompletableFuture<Path> socket) {
 
   /// Whether this is the path of Docker's socket.
   public static boolean isAt(String path) {
-    return PATHS.contains(path);
+    return Mounts.DOCKER_SOCKETS.contains(path);
   }
 
   /// cAdvisor binds `/var/run` read-only, and the socket within it. That needs a file on the node
@@ -55,6 +54,21 @@ public record DockerSocket(Mode mode, CompletableFuture<Path> socket) {
         .map(
             mount -> new StartResources.Bind(socket.join(), mount.getTarget(), mount.getReadOnly()))
         .toList();
+  }
+
+  /// Whether a container that binds Docker's socket gets another program's. Does not wait.
+  public boolean isAnothers() {
+    return Mounts.DOCKER_SOCKETS.stream().map(Path::of).anyMatch(this::isAnothers);
+  }
+
+  boolean isAnothers(Path path) {
+    try {
+      return mode != Mode.ALWAYS
+          && Files.readAttributes(path, BasicFileAttributes.class).isOther()
+          && !(socket.isDone() && Files.isSameFile(path, socket.join()));
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   /// Also for a link to the daemon's own socket, so that a restarted daemon renews the mount.

@@ -11,6 +11,7 @@ import dev.skein.host.file.FileTree;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;
 import dev.skein.host.process.Subprocess;
+import dev.skein.model.vm.CpuModels;
 import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.VmSupport;
 import java.io.IOException;
@@ -29,6 +30,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,6 +41,7 @@ final class Qemu {
   private static final String PROGRAM = "qemu-system-x86_64";
   private static final int MACHINE_TYPES_MAX = 128;
   private static final int CPU_MODELS_MAX = 256;
+  private static final String EXPANSION = "query-cpu-model-expansion";
 
   /// A type with a version, such as `pc-q35-7.2`, or RHEL's `pc-q35-rhel9.6.0`.
   private static final Pattern MACHINE_TYPE =
@@ -115,12 +118,13 @@ final class Qemu {
   private synchronized CompletableFuture<VmSupport> examination() throws IOException {
     var program = program();
     var identity =
-        "%s %s %s %s\n"
+        "%s %s %s %s %s\n"
             .formatted(
                 ProcFs.bootId(),
                 program,
                 Files.getAttribute(program, "unix:ctime"),
-                Files.exists(Path.of("/dev/kvm")));
+                Files.exists(Path.of("/dev/kvm")),
+                CpuModels.FLAGS);
     if (!identity.equals(examined)) {
       examined = identity;
       var result = new CompletableFuture<VmSupport>();
@@ -196,8 +200,9 @@ final class Qemu {
                 "query-version",
                 "query-machines",
                 "query-cpu-definitions",
+                EXPANSION,
                 "quit")
-            .map("{\"execute\":\"%1$s\",\"id\":\"%1$s\"}\n"::formatted)
+            .map(Qemu::question)
             .collect(Collectors.joining());
     var answers = new JsonObject();
     for (var line : Programs.run(PROGRAM, command, questions).lines().toList()) {
@@ -220,7 +225,27 @@ final class Qemu {
             version.get("major") + "." + version.get("minor") + "." + version.get("micro"))
         .addAllMachineTypes(types)
         .addAllCpuModels(models.limit(CPU_MODELS_MAX).toList())
+        .addAllCpuFlags(cpuFlags(answers.get(EXPANSION), kvm))
         .build();
+  }
+
+  private static String question(String command) {
+    // The model `max` has every flag that the accelerator can give a guest and migrate.
+    var arguments =
+        command.equals(EXPANSION) ? "{\"type\":\"full\",\"model\":{\"name\":\"max\"}}" : "{}";
+    return "{\"execute\":\"%1$s\",\"id\":\"%1$s\",\"arguments\":%2$s}\n"
+        .formatted(command, arguments);
+  }
+
+  private static List<String> cpuFlags(@Nullable JsonElement expansion, boolean kvm) {
+    if (!(expansion instanceof JsonObject answer)) {
+      return List.of();
+    }
+    var properties = answer.getAsJsonObject("model").getAsJsonObject("props");
+    var present =
+        CpuModels.DEFAULT_FLAGS.stream()
+            .filter(flag -> properties.has(flag) && properties.get(flag).getAsBoolean());
+    return Stream.concat(present, CpuModels.HYPER_V_FLAGS.stream().filter(_ -> kvm)).toList();
   }
 
   private static Stream<String> names(JsonArray entries, Predicate<JsonObject> wanted) {

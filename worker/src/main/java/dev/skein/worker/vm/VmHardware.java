@@ -1,6 +1,7 @@
 package dev.skein.worker.vm;
 
 import dev.skein.model.vm.CardName;
+import dev.skein.model.vm.CpuModels;
 import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.DiskBus;
 import dev.skein.proto.v1.Firmware;
@@ -43,10 +44,17 @@ final class VmHardware {
     }
     if (spec.getCpuModel().isEmpty()) {
       var best = CPU_MODELS.stream().filter(node.getCpuModelsList()::contains);
-      hardware.setCpuModel(pins == null ? best.findFirst().orElse("") : pins.cpuModel());
+      var flags = spec.getDefaultCpuFlagsList().stream().filter(node.getCpuFlagsList()::contains);
+      hardware.setCpuModel(
+          pins == null
+              ? CpuModels.with(best.findFirst().orElse(""), flags.toList())
+              : pins.cpuModel());
     }
     require("machine type", hardware.getMachineType(), node.getMachineTypesList());
-    require("CPU model", hardware.getCpuModel(), node.getCpuModelsList());
+    require("CPU model", CpuModels.base(hardware.getCpuModel()), node.getCpuModelsList());
+    for (var flag : CpuModels.flags(hardware.getCpuModel())) {
+      require("CPU flag", flag, node.getCpuFlagsList());
+    }
     if (ide && !hardware.getMachineType().startsWith(I440FX)) {
       throw new RuntimeRejection(
           "the machine type %s has no IDE controller: name a type that begins with %s"

@@ -8,6 +8,7 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.io.TempDir;
@@ -41,5 +42,10 @@ final class DockerSocketTest {
         Stream.of("nothing", "file", "directory", "link", "dockers")
             .filter(name -> socket.standsInFor(run.resolve(name)));
     assertThat(String.join(" ", replaced.toList())).isEqualTo(expected);
+    var anothers =
+        Stream.of("nothing", "file", "directory", "link", "dockers")
+            .filter(name -> socket.isAnothers(run.resolve(name)));
+    assertThat(anothers)
+        .isEqualTo(mode == DockerSocket.Mode.ALWAYS ? List.of() : List.of("dockers"));
   }
 }

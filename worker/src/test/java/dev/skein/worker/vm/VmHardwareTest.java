@@ -22,6 +22,7 @@ class VmHardwareTest {
       VmSupport.newBuilder()
           .addAllMachineTypes(List.of("pc-i440fx-7.2", "pc-q35-7.2", "pc-q35-6.0"))
           .addAllCpuModels(List.of("486-v1", "Nehalem-v1", "qemu64-v1"))
+          .addAllCpuFlags(List.of("avx", "ssbd"))
           .build();
 
   private static VmSpec hardware(String spec, VmDiskFiles.@Nullable Pins pins) throws Exception {
@@ -44,7 +45,7 @@ class VmHardwareTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "cpu_model: \"486-v1,+vmx\" | run the CPU model",
+        "cpu_model: \"486-v1,+vmx\" | run the CPU flag",
         "machine_type: \"pc-q35-9.0\" | run the machine type",
         "machine_type: \"pc-q35-7.2\" disk_bus: DISK_BUS_IDE | has no IDE controller",
         "secure_boot: true | install the package ovmf",
@@ -82,5 +83,16 @@ class VmHardwareTest {
     assertThatThrownBy(() -> attach("VIRTIO", 17, false)).hasMessageContaining("at most 16 disks");
     assertThatThrownBy(() -> attach("IDE", 4, false)).hasMessageContaining("at most 3 disks");
     assertThatThrownBy(() -> attach("SATA", 1, true)).hasMessageContaining("no read-only disks");
+  }
+
+  @Test
+  void onlyAFirstStartWithoutAModelTakesTheDefaultFlags() throws Exception {
+    var flags = "default_cpu_flags: ['avx', 'pcid', 'ssbd']";
+    var pins = new VmDiskFiles.Pins("", "", "pc-q35-6.0", "qemu64-v1,+avx");
+
+    assertThat(hardware(flags, null).getCpuModel()).isEqualTo("Nehalem-v1,+avx,+ssbd");
+    assertThat(hardware(flags, null).getDefaultCpuFlagsList()).isEmpty();
+    assertThat(hardware(flags, pins).getCpuModel()).isEqualTo("qemu64-v1,+avx");
+    assertThat(hardware(flags + " cpu_model: '486-v1'", null).getCpuModel()).isEqualTo("486-v1");
   }
 }

@@ -100,6 +100,17 @@ class VmRuntimeTest {
     assertThat(boots(task("ejected", empty, hardware, kept))).containsExactly("2");
   }
 
+  @Test
+  void aGuestBootsWithTheDefaultFlagsAndItsKeptDiskPinsThem() throws Exception {
+    var kept = volume("flags", "/", 8 * MIB);
+
+    assertThat(boots(task("flags", ends, "default_cpu_flags: ['xsave', 'movbe']", kept)))
+        .containsExactly("1");
+
+    var pins = VmDiskFiles.pins(new VmDiskFiles.Place("flags", data("flags")));
+    assertThat(Objects.requireNonNull(pins).cpuModel()).endsWith("-v1,+xsave,+movbe");
+  }
+
   private static List<String> bootsReplica(String id, String settings, boolean fresh)
       throws Exception {
     var task = AssignedTask.newBuilder().setServiceName("erp").setFreshDisk(fresh);

@@ -10,6 +10,7 @@ import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.InspectPrinter;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.common.text.Quantity;
+import java.util.LinkedHashSet;
 
 /// `skein node inspect`
 final class NodeInspectCommand {
@@ -78,6 +79,17 @@ final class NodeInspectCommand {
     for (JsonElement link : Json.array(node, "Description.Interfaces")) {
       sheet.item(Json.text(link, "Name") + (Json.flag(link, "Bridge") ? " (bridge)" : ""));
     }
+    sheet.section("Reserved Ports");
+    var reserved = new LinkedHashSet<String>();
+    for (JsonElement port : Json.array(node, "Description.Host.ReservedPorts")) {
+      reserved.add(
+          "%d/%s%s"
+              .formatted(
+                  Json.number(port, "Port", 0),
+                  Json.text(port, "Protocol"),
+                  Json.flag(port, "SSHD") ? " (sshd)" : ""));
+    }
+    reserved.forEach(sheet::item);
     sheet.section("Virtual Machines");
     JsonObject vm = Json.object(node, "Description.VM");
     if (!vm.isEmpty()) {

@@ -67,6 +67,8 @@ public final class Redaction {
           NodeChecks silent_peers lossy_peers
           NodeDescription hostname data_path_addr
           NodeFloating address
+          NodeHost networks
+          NodePort protocol address
           NodeStatus addr
           OidcSettings issuer client_id client_secret groups_claim scope
           Placement constraints
@@ -101,8 +103,8 @@ public final class Redaction {
           UpgradeStep node_id version
           UserSpec stacks
           VirtualIp network_id addr
-          VmSpec machine_type cpu_model pci_devices card_names
-          VmSupport qemu_version machine_types cpu_models
+          VmSpec machine_type cpu_model pci_devices card_names default_cpu_flags
+          VmSupport qemu_version machine_types cpu_models cpu_flags
           VolumeBackupConfig repository schedule timezone include
           VolumeClaim service volume
           NextStandby id node_id base_id

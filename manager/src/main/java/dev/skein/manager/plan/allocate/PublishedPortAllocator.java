@@ -19,6 +19,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The services that hold the cluster's published ports. A service being removed holds its ports
@@ -31,8 +32,8 @@ final class PublishedPortAllocator {
 
   private final ClusterState state;
   private @Nullable Map<Port, Service> holders;
-  // Ports that the mesh can't listen on: those of routes, and those that tasks publish on their own
-  // nodes.
+  // Ports that the mesh can't listen on: those of routes, those of other programs, and those that
+  // tasks publish on their own nodes.
   private final Set<Port> hostPorts = new HashSet<>();
 
   PublishedPortAllocator(ClusterState state) {
@@ -144,6 +145,12 @@ final class PublishedPortAllocator {
       hostPorts.add(new Port(Protocol.PROTOCOL_TCP, Routes.httpsPort(routing)));
       hostPorts.add(new Port(Protocol.PROTOCOL_TCP, ApiPortSettings.settings(state).getPort()));
       hostPorts.add(new Port(Protocol.PROTOCOL_UDP, Tunnels.port(ClusterTunnel.settings(state))));
+      for (var node : state.nodes().values()) {
+        var host = node.getDescription().getHost();
+        Stream.concat(host.getReservedPortsList().stream(), host.getBusyPortsList().stream())
+            .map(port -> new Port(Ports.protocol(port.getProtocol()), port.getPort()))
+            .forEach(hostPorts::add);
+      }
       for (var service : state.services().values()) {
         for (var port : service.getEndpoint().getPortsList()) {
           if (!ServicePorts.isHostMode(port)) {

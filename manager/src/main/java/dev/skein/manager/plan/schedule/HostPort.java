@@ -3,6 +3,7 @@ package dev.skein.manager.plan.schedule;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.EndpointSpec;
+import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,10 +15,14 @@ public record HostPort(Protocol protocol, int port) {
   public static List<HostPort> of(EndpointSpec endpoint) {
     var ports = new ArrayList<HostPort>(0);
     for (var port : endpoint.getPortsList()) {
-      if (ServicePorts.isHostMode(port) && port.getPublishedPort() != 0) {
+      if (isFixed(port)) {
         ports.add(new HostPort(Ports.protocol(port), port.getPublishedPort()));
       }
     }
     return List.copyOf(ports);
+  }
+
+  static boolean isFixed(PortConfig port) {
+    return ServicePorts.isHostMode(port) && port.getPublishedPort() != 0;
   }
 }

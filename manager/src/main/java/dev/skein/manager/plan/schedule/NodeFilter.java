@@ -16,6 +16,7 @@ public enum NodeFilter {
   SCTP("SCTP not available"),
   PRIVILEGED("the daemon setting allow-privileged is off"),
   HARDWARE("TPM, firmware, machine type or CPU model not available"),
+  RESERVED_PORT("host-mode port reserved for another program"),
   HOST_PORT("host-mode port already in use"),
   MAX_REPLICAS("max replicas per node limit exceeded"),
   STARTING("still starting other tasks of the service");

@@ -9,9 +9,11 @@ import dev.skein.model.image.ImageName;
 import dev.skein.model.network.Lans;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
+import dev.skein.model.node.NodePorts;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskImages;
+import dev.skein.model.vm.CpuModels;
 import dev.skein.model.vm.Discs;
 import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Feature;
@@ -19,8 +21,10 @@ import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodePort;
 import dev.skein.proto.v1.Placement;
 import dev.skein.proto.v1.Platform;
+import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.Service;
@@ -37,6 +41,7 @@ import org.jspecify.annotations.Nullable;
 /// The requirements of one revision of a service on a node, parsed once for many nodes.
 ///
 /// @param constraints constraints that must all hold; null when one of them can't hold anywhere
+/// @param fixedPorts the host ports with their addresses
 /// @param sctp whether it publishes an SCTP port
 /// @param privileged whether it needs a node that allows privileged containers
 /// @param hardware of a virtual machine; null for other tasks
@@ -51,6 +56,7 @@ public record NodeRequirements(
     List<Platform> platforms,
     Resources reservations,
     List<HostPort> hostPorts,
+    List<PortConfig> fixedPorts,
     List<NetworkAttachmentConfig> networks,
     boolean sctp,
     boolean privileged,
@@ -89,6 +95,7 @@ public record NodeRequirements(
         placement.getPlatformsList(),
         Vms.reservations(task),
         HostPort.of(revision.getEndpoint()),
+        revision.getEndpoint().getPortsList().stream().filter(HostPort::isFixed).toList(),
         task.getNetworksList(),
         revision.getEndpoint().getPortsList().stream()
             .anyMatch(port -> port.getProtocol() == Protocol.PROTOCOL_SCTP),
@@ -180,6 +187,9 @@ public record NodeRequirements(
     if (hardwareLack(node) != null) {
       return NodeFilter.HARDWARE;
     }
+    if (reservedPort(node) != null) {
+      return NodeFilter.RESERVED_PORT;
+    }
     return platformFits(node) ? null : NodeFilter.PLATFORM;
   }
 
@@ -208,15 +218,30 @@ public record NodeRequirements(
           .formatted(type);
     }
     var model = hardware.getCpuModel();
-    return model.isEmpty() || support.getCpuModelsList().contains(model)
+    var missing = model.isEmpty() ? null : CpuModels.lack(support, model);
+    return missing == null
         ? null
-        : "it can't run the CPU model %s: \"skein node inspect\" lists its models".formatted(model);
+        : "it can't run the %s: \"skein node inspect\" lists its models".formatted(missing);
   }
 
-  /// Whether a task on the node has to leave it: the node is drained, or a constraint no longer
-  /// holds. A paused node keeps its tasks.
+  /// A host-mode port of the task that the node leaves to another program; null if there is none.
+  public @Nullable NodePort reservedPort(Node node) {
+    var reserved = node.getDescription().getHost().getReservedPortsList();
+    for (var port : fixedPorts) {
+      var addresses = Ports.address(port).stream().toList();
+      var found = NodePorts.find(reserved, port.getProtocol(), port.getPublishedPort(), addresses);
+      if (found != null) {
+        return found;
+      }
+    }
+    return null;
+  }
+
+  /// Whether a task on the node has to leave it: the node is drained, a constraint no longer holds,
+  /// or the node's admin has reserved one of its ports. A paused node keeps its tasks.
   public boolean evicts(Node node) {
-    return isDrained(node) || !constraintsHold(node);
+    var reserved = reservedPort(node);
+    return isDrained(node) || !constraintsHold(node) || (reserved != null && !reserved.getSshd());
   }
 
   /// Whether all tasks have to leave the node: a user drains it, or its machine shuts down.

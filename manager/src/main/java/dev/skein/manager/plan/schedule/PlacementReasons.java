@@ -4,6 +4,7 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.model.container.ContainerSettingRules;
 import dev.skein.model.network.Ports;
+import dev.skein.model.node.NodePorts;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.SharedNamespaces;
 import dev.skein.model.volume.NodePaths;
@@ -16,6 +17,7 @@ import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -128,6 +130,11 @@ public final class PlacementReasons {
       case SCTP -> "the service publishes an SCTP port, but " + Ports.NO_SCTP;
       case PRIVILEGED -> ContainerSettingRules.NOT_PRIVILEGED;
       case HARDWARE -> String.valueOf(requirements.hardwareLack(node));
+      case RESERVED_PORT -> {
+        var port = Objects.requireNonNull(requirements.reservedPort(node));
+        yield "its port %d/%s is %s"
+            .formatted(port.getPort(), port.getProtocol(), NodePorts.reservation(port));
+      }
       case HOST_PORT ->
           "a host port is in use there, one of "
               + requirements.hostPorts().stream()

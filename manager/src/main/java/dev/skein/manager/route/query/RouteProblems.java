@@ -18,6 +18,7 @@ import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.route.state.RouteReplicas;
 import dev.skein.manager.service.query.ServiceProblems;
 import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.model.node.NodeStates;
 import dev.skein.model.route.Routes;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Problem;
@@ -99,7 +100,7 @@ public final class RouteProblems {
           Problems.failing(
               PROBLEM_TYPE_PROXY_DOWN, "cluster", "routes", ofAll.cause(), ofAll.repair());
       state.nodes().values().stream()
-          .filter(node -> ClusterRoutes.serves(state, node))
+          .filter(node -> ClusterRoutes.serves(state, node) && NodeStates.isDown(node))
           .findFirst()
           .ifPresent(
               down -> problem.setCausedBy(Problems.id(PROBLEM_TYPE_NODE_DOWN, NodeNames.of(down))));

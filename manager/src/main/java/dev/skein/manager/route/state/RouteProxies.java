@@ -3,6 +3,7 @@ package dev.skein.manager.route.state;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.Ports;
+import dev.skein.model.node.NodePorts;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Feature;
@@ -22,6 +23,11 @@ public final class RouteProxies {
 
   /// The nodes that should serve routes, and that are not down.
   public static List<Node> nodes(ClusterState state) {
+    return chosen(state).stream().filter(node -> ofReservation(state, node) == null).toList();
+  }
+
+  /// Works like [#nodes], but includes the nodes that leave a port of the routes to others.
+  public static List<Node> chosen(ClusterState state) {
     return state.nodes().values().stream()
         .filter(node -> !NodeStates.isDown(node) && ClusterRoutes.serves(state, node))
         .toList();
@@ -30,6 +36,9 @@ public final class RouteProxies {
   /// Returns why no node serves routes, or null if one does.
   public static @Nullable RouteFault ofAll(ClusterState state) {
     var nodes = nodes(state);
+    if (nodes.isEmpty() && !chosen(state).isEmpty()) {
+      return ofReservation(state, chosen(state).getFirst());
+    }
     if (nodes.isEmpty()) {
       var label = ClusterRoutes.config(state).getNodeLabel();
       return new RouteFault(
@@ -46,8 +55,29 @@ public final class RouteProxies {
         : faults.stream().filter(RouteFault::isStarting).findFirst().orElse(faults.getFirst());
   }
 
-  /// Returns why one of the [#nodes] does not serve routes, or null if it does.
+  private static @Nullable RouteFault ofReservation(ClusterState state, Node node) {
+    var config = ClusterRoutes.config(state);
+    var reserved = node.getDescription().getHost().getReservedPortsList();
+    for (var number : List.of(Routes.httpPort(config), Routes.httpsPort(config))) {
+      var port = NodePorts.find(reserved, Protocol.PROTOCOL_TCP, number, List.of());
+      if (port != null) {
+        return new RouteFault(
+            "Node %s serves no routes on port %d, which is %s."
+                .formatted(NodeNames.of(node), number, NodePorts.reservation(port)),
+            "End the reservation, or choose other ports with \"skein swarm update --http-port PORT"
+                + " --https-port PORT\".",
+            false);
+      }
+    }
+    return null;
+  }
+
+  /// Returns why one of the [#chosen] nodes does not serve routes, or null if it does.
   public static @Nullable RouteFault of(ClusterState state, Node node) {
+    var reservation = ClusterRoutes.isEmpty(state) ? null : ofReservation(state, node);
+    if (reservation != null) {
+      return reservation;
+    }
     var name = NodeNames.of(node);
     if (node.getDescription().hasProxyOutage()) {
       var outage = node.getDescription().getProxyOutage();

@@ -562,6 +562,9 @@ final class HeartbeatMonitor {
       description.getAllFields().keySet().stream()
           .filter(field -> FeatureLevels.needs(field) > featureLevel)
           .forEach(wanted.getDescriptionBuilder()::clearField);
+      if (featureLevel < Feature.FEATURE_MEANINGS_VALUE && wanted.getDescription().hasVm()) {
+        wanted.getDescriptionBuilder().getVmBuilder().clearCpuFlags();
+      }
     }
     if (entry.judged && entry.state == NodeState.NODE_STATE_READY) {
       wanted.clearCertificateRenewedFrom();

@@ -134,6 +134,9 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     if (told.hasVolumeRoom()) {
       taken.setVolumeRoom(Math.max(0, told.getVolumeRoom()));
     }
+    if (told.hasHost()) {
+      taken.setHost(HostReportSanitizer.host(intake, told.getHost()));
+    }
     networks(told, taken);
     return taken.build();
   }

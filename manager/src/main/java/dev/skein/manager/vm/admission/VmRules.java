@@ -9,6 +9,7 @@ import dev.skein.model.network.Networks;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.vm.CardName;
+import dev.skein.model.vm.CpuModels;
 import dev.skein.model.vm.Discs;
 import dev.skein.model.vm.Vms;
 import dev.skein.model.volume.Mounts;
@@ -123,7 +124,7 @@ public final class VmRules {
     }
     checkSize("memory", vm.getMemoryBytes(), Vms.MEMORY_MIN, Vms.MEMORY_MAX);
     checkName("machine-type", vm.getMachineType());
-    checkName("cpu-model", vm.getCpuModel());
+    checkCpuModel(vm.getCpuModel());
     var isQ35 = vm.getDiskBus() != DiskBus.DISK_BUS_IDE && !vm.getMachineType().contains("i440fx");
     try {
       var conflict = CardName.conflict(vm.getCardNames(), isQ35);
@@ -152,6 +153,21 @@ public final class VmRules {
       throw invalid(
           "invalid %s of %d bytes: must be %d MiB to %d TiB; write a unit, as in 4g",
           what, bytes, min >> 20, max >> 40);
+    }
+  }
+
+  private static void checkCpuModel(String model) throws Rejection {
+    var base = CpuModels.base(model);
+    // Flags without a model are no name.
+    checkName("cpu-model", base.isEmpty() ? model : base);
+    var seen = new HashSet<String>();
+    for (var flag : CpuModels.flags(model)) {
+      if (!CpuModels.FLAGS.contains(flag) || !seen.add(flag)) {
+        throw invalid(
+            "invalid CPU flag '%.64s': write each of these at most once after the model, as in"
+                + " Westmere-v1,+avx: %s",
+            flag, String.join(" ", CpuModels.FLAGS));
+      }
     }
   }
 

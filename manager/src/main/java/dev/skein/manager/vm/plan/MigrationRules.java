@@ -11,6 +11,7 @@ import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.CpuModels;
 import dev.skein.model.vm.Discs;
 import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Feature;
@@ -174,8 +175,9 @@ public final class MigrationRules {
   }
 
   private static @Nullable String lack(VmSupport has, VmSpec hardware) {
-    if (!has.getCpuModelsList().contains(hardware.getCpuModel())) {
-      return "it lacks the CPU model " + hardware.getCpuModel();
+    var missing = CpuModels.lack(has, hardware.getCpuModel());
+    if (missing != null) {
+      return "it lacks the " + missing;
     }
     return has.getMachineTypesList().contains(hardware.getMachineType())
         ? null

@@ -2,6 +2,7 @@ package dev.skein.manager.vm.session;
 
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.model.image.ImageName;
+import dev.skein.model.vm.CpuModels;
 import dev.skein.model.vm.Vms;
 import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.GuestReport;
@@ -32,6 +33,7 @@ public final class VmReportSanitizer {
         .setQemuVersion(name(intake, told.getQemuVersion()))
         .addAllMachineTypes(names(intake, told.getMachineTypesList(), MACHINE_TYPES))
         .addAllCpuModels(names(intake, told.getCpuModelsList(), CPU_MODELS))
+        .addAllCpuFlags(CpuModels.FLAGS.stream().filter(told.getCpuFlagsList()::contains).toList())
         .setUefi(told.getUefi())
         .build();
   }
@@ -81,7 +83,7 @@ public final class VmReportSanitizer {
             .setDiskBus(known(told.getDiskBus()))
             .setNetworkCard(known(told.getNetworkCard()))
             .setMachineType(name(intake, told.getMachineType()))
-            .setCpuModel(name(intake, told.getCpuModel()));
+            .setCpuModel(intake.line("CPU model", told.getCpuModel(), CpuModels.CHARACTERS_MAX));
     if (told.getTpm()) {
       taken.setTpm(true);
     }

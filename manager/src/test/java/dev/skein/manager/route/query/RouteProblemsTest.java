@@ -11,6 +11,7 @@ import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.metrics.LatencyHistogram;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodePorts;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Change;
@@ -19,6 +20,7 @@ import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteList;
 import dev.skein.proto.v1.RouteTls;
@@ -258,5 +260,25 @@ class RouteProblemsTest {
         store.state(),
         Instant.EPOCH);
     return series;
+  }
+
+  @Test
+  void aReservedPortIsAProblemOnlyIfNoNodeServesRoutes() {
+    route(RouteTls.ROUTE_TLS_ACME);
+    var node = requireNonNull(store.state().node("n"));
+    var reserving = node.toBuilder();
+    reserving.getDescriptionBuilder().getHostBuilder().addAllReservedPorts(NodePorts.parse("443"));
+    commit(ChangeSets.update(reserving.build()));
+    assertThat(problems().getFirst().getCause())
+        .startsWith("Node alpha serves no routes on port 443, which is reserved");
+    assertThat(problems().getFirst().getCausedBy()).isEmpty();
+
+    var other = node.toBuilder().setId("o").clearVersion();
+    other.getDescriptionBuilder().setHostname("beta");
+    commit(ChangeSets.create(other.build()));
+
+    assertThat(problems())
+        .map(Problem::getType)
+        .doesNotContain(ProblemType.PROBLEM_TYPE_PROXY_DOWN);
   }
 }

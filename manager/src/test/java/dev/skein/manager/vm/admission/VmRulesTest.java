@@ -13,8 +13,10 @@ import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.service.Defaults;
+import dev.skein.model.vm.CpuModels;
 import dev.skein.model.vm.Discs;
 import dev.skein.model.vm.Vms;
+import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Firmware;
@@ -31,6 +33,7 @@ import dev.skein.state.Kinds;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -154,6 +157,9 @@ class VmRulesTest {
           "" | vm {card_names: 'ens3,enp0s4' machine_type: 'pc-i440fx-7.2'} | either the card names
           "" | vm {memory_bytes: 4096}             | write a unit
           "" | vm {machine_type: 'q35,accel=kvm'}  | without options
+          "" | vm {cpu_model: 'Westmere,+vmx'}     | invalid CPU flag 'vmx'
+          "" | vm {cpu_model: ',+avx'}             | invalid cpu-model
+          "" | vm {cpu_model: 'host,+avx'}         | differs from node to node
           "" | vm {cpu_model: 'host'}              | differs from node to node
           "" | vm {pci_devices: '01:00.0'}         | lspci -D
           "" | vm {ssh_keys: 'BEGIN PRIVATE KEY'}  | SSH key 1 is no public key
@@ -299,5 +305,46 @@ class VmRulesTest {
 
     host("fit", 8L << 30, able);
     assertThat(world.work().running("erp")).extracting(Task::getNodeId).containsExactly("fit");
+  }
+
+  private void kvm(String name, String... flags) {
+    world.node(
+        name,
+        node -> {
+          var support = node.getDescriptionBuilder().clearVm().getVmBuilder();
+          support.setAccelerator(Accelerator.ACCELERATOR_KVM).addCpuModels("Westmere-v1");
+          support.addAllCpuFlags(List.of(flags));
+          return node;
+        });
+  }
+
+  @Test
+  void aNewMachineGetsTheFlagsThatAllNodesShareAndKeepsThem() throws Exception {
+    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
+    kvm("n1", "avx", "pcid", "ssbd", "hv-time");
+    kvm("n2", "avx", "ssbd", "hv-time");
+    create(machine("legacy", "", "vm {default_cpu_flags: 'pcid'}"));
+    assertThat(template().getVm().getDefaultCpuFlagsList()).containsExactly("avx", "ssbd");
+
+    kvm("n2", "avx", "pcid", "ssbd");
+    update(machine("other", "", "vm {cpus: 2}"), false);
+
+    assertThat(template().getVm().getDefaultCpuFlagsList()).containsExactly("avx", "ssbd");
+    var support = Objects.requireNonNull(world.state().node("n2")).getDescription().getVm();
+    assertThat(CpuModels.lack(support, "Westmere-v1,+avx,+pcid")).isNull();
+    assertThat(CpuModels.lack(support, "Westmere-v1,+avx,+hv-time")).isEqualTo("CPU flag hv-time");
+  }
+
+  @Test
+  void aMachineThatHasNoFlagsGetsNoneLater() throws Exception {
+    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
+    kvm("n1", "avx");
+    kvm("older");
+    create(machine("legacy", "", ""));
+    kvm("older", "avx");
+
+    update(machine("other", "", ""), false);
+
+    assertThat(template().getVm().getDefaultCpuFlagsList()).isEmpty();
   }
 }

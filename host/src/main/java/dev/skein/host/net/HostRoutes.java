@@ -37,7 +37,7 @@ public final class HostRoutes {
           .filter(each -> !each.network().isLoopbackAddress())
           .filter(each -> !each.network().isMulticastAddress())
           .distinct()
-          .sorted(Comparator.comparing(Cidr::prefixLength).thenComparing(Cidr::toString))
+          .sorted(Comparator.comparingInt(Cidr::prefixLength).thenComparing(Cidr::toString))
           .toList();
     } catch (JsonParseException | IllegalArgumentException | IllegalStateException e) {
       throw new IOException("ip lists the routes in an unknown form: " + e.getMessage(), e);

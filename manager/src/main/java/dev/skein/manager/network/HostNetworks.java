@@ -26,7 +26,7 @@ public final class HostNetworks {
         state.nodes().values().stream()
             .flatMap(HostNetworks::reached)
             .sorted(
-                Comparator.comparing((Reached each) -> -each.range.prefixLength())
+                Comparator.comparingInt((Reached each) -> -each.range.prefixLength())
                     .thenComparing(Reached::node))
             .toList();
   }

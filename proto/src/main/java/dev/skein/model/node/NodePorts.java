@@ -60,7 +60,7 @@ public final class NodePorts {
     return ports
         .distinct()
         .sorted(
-            Comparator.comparing(NodePort::getPort)
+            Comparator.comparingInt(NodePort::getPort)
                 .thenComparing(NodePort::getProtocol)
                 .thenComparing(NodePort::getSshd)
                 .thenComparing(NodePort::getAddress))

@@ -11,6 +11,7 @@ import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.NodePort;
 import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.worker.agent.mesh.MeshDriver;
 import dev.skein.worker.route.EncryptedRecord;
@@ -48,6 +49,7 @@ final class NodeIngress {
   private volatile Optional<ProxyOutage> proxyOutage = Optional.empty();
   private volatile Set<String> endpointAddresses = Set.of();
   private volatile List<MeshService> services = List.of();
+  private volatile List<NodePort> reserved = List.of();
   private volatile boolean closed;
 
   /// The last table that was guarded. Guarded by this.
@@ -181,6 +183,19 @@ final class NodeIngress {
   /// See [IngressMesh#avoid].
   void avoid(Set<InetAddress> nodes) {
     mesh.avoid(nodes);
+  }
+
+  /// See [IngressMesh#reserve].
+  void reserve(List<NodePort> ports) {
+    if (!ports.equals(reserved)) {
+      reserved = ports;
+      mesh.reserve(ports);
+    }
+  }
+
+  /// The ports that the mesh has bound, such as `8080/tcp`.
+  Set<String> listening() {
+    return mesh.status().listening().stream().map(PortKey::toString).collect(Collectors.toSet());
   }
 
   boolean isMeshPort(int port) {

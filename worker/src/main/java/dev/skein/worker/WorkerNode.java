@@ -38,6 +38,7 @@ import dev.skein.worker.image.service.ImageService;
 import dev.skein.worker.local.InProcessGrpcServer;
 import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.NetworkDoctorService;
+import dev.skein.worker.neighbour.HostSurvey;
 import dev.skein.worker.route.EncryptedRecord;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferConfig;
@@ -83,6 +84,8 @@ public final class WorkerNode implements AutoCloseable {
   private final Tunnel tunnel;
   private final TunnelKeyCopy tunnelKey;
   private final HostTaskNetwork hostPorts;
+  private final HostSurvey survey;
+  private final PeriodicWork surveyor;
   private final NodeNetworks networks;
   private final Capability tunnelCapability;
   private final InProcessGrpcServer local;
@@ -134,6 +137,8 @@ public final class WorkerNode implements AutoCloseable {
             runtimes.volumes(), config.nodeId(), config.directory().resolve("has-volumes"));
     hostPorts =
         new HostTaskNetwork(address, config.everyAddress(), config.random(), this::isMeshPort);
+    survey = config.newSurvey();
+    surveyor = new PeriodicWork("host-survey", HostSurvey.PERIOD::toNanos, this::surveyAgain);
     networks =
         new NodeNetworks(
             Underlay.of(
@@ -279,6 +284,7 @@ public final class WorkerNode implements AutoCloseable {
   private void takeOver(WorkerConfig config, ManagerConnector connector, AgentListener listener) {
     try {
       networks.serveNames();
+      surveyHost();
       engine.load();
       ingress.restoreRoutes();
       var made =
@@ -313,6 +319,7 @@ public final class WorkerNode implements AutoCloseable {
       made.hooks().checkDiskWith(checker::diskFails);
       made.hooks().whenAlone(() -> blocking.execute(tunnelKey::restore));
       made.start();
+      surveyor.start();
     } catch (IOException e) {
       agent.future().completeExceptionally(e);
       // A daemon that ends and is restarted is better than tasks without one.
@@ -353,6 +360,20 @@ public final class WorkerNode implements AutoCloseable {
   /// Tells the managers at once when the set of unserved ports changes.
   private synchronized void noteUnserved() {
     if (ingress.refreshOutages()) {
+      describeAnew();
+    }
+  }
+
+  /// Returns whether anything has changed.
+  private boolean surveyHost() {
+    var changed = survey.refresh(hostPorts::given, ingress::listening);
+    hostPorts.reserve(survey.reserved());
+    ingress.reserve(survey.reserved());
+    return changed;
+  }
+
+  private void surveyAgain() {
+    if (surveyHost()) {
       describeAnew();
     }
   }
@@ -416,6 +437,7 @@ public final class WorkerNode implements AutoCloseable {
     description.setBoot(reboot.describe());
     ingress.describe(description);
     checker.describe(description);
+    description.setHost(survey.host());
     return description.build();
   }
 
@@ -538,6 +560,7 @@ public final class WorkerNode implements AutoCloseable {
   public void close() {
     ingress.stopApplying();
     watcher.stop();
+    surveyor.stop();
     meter.stop();
     checker.stop();
     imageCollector.stop();
@@ -552,6 +575,7 @@ public final class WorkerNode implements AutoCloseable {
     engine.close();
     Threads.join(takeover);
     agent.tell(Agent::close);
+    survey.close();
     tunnelKey.close();
     ingress.stopProbing();
     forwarder.close();

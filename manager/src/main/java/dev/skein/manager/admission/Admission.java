@@ -134,6 +134,7 @@ public final class Admission {
     var warnings = new ArrayList<>(admitted.warnings());
     warnings.addAll(VolumeWarnings.of(state, admitted));
     warnings.addAll(FirewallWarnings.of(state, admitted.changes()));
+    warnings.addAll(HostWarnings.of(state, admitted));
     return admitted.with(warnings);
   }
 

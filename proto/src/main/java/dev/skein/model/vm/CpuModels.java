@@ -2,16 +2,15 @@ package dev.skein.model.vm;
 
 import dev.skein.proto.v1.VmSupport;
 import java.util.List;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// A guest's processor as QEMU takes it: a model, and flags that it adds, as in
 /// `Westmere-v1,+avx,+xsave`. Every flag here survives a migration to a node that lists it. Pure.
 public final class CpuModels {
-  /// What a new guest gets if all nodes have it: the instructions of x86-64-v3, and then Intel's
+  /// The instructions of x86-64-v3, and then Intel's
   /// and AMD's protections against Spectre, Meltdown and MDS.
-  public static final List<String> DEFAULT_FLAGS =
+  public static final List<String> PROCESSOR_FLAGS =
       words(
           "abm avx avx2 bmi1 bmi2 f16c fma movbe xsave"
               + " pcid invpcid spec-ctrl stibp ssbd md-clear ibpb amd-stibp amd-ssbd virt-ssbd");
@@ -24,12 +23,10 @@ public final class CpuModels {
 
   /// The flags that a model may have.
   public static final List<String> FLAGS =
-      Stream.concat(DEFAULT_FLAGS.stream(), HYPER_V_FLAGS.stream()).toList();
+      Stream.concat(PROCESSOR_FLAGS.stream(), HYPER_V_FLAGS.stream()).toList();
 
   /// Room for a model with all flags.
   public static final int CHARACTERS_MAX = 512;
-
-  private static final String SEPARATOR = ",+";
 
   private CpuModels() {}
 
@@ -49,10 +46,6 @@ public final class CpuModels {
 
   private static List<String> parts(String model) {
     return List.of(model.split(",\\+", -1));
-  }
-
-  public static String with(String model, List<String> flags) {
-    return Stream.concat(Stream.of(model), flags.stream()).collect(Collectors.joining(SEPARATOR));
   }
 
   /// Names the model or the first flag that a node lacks, as in `CPU flag avx`; null if it has all.

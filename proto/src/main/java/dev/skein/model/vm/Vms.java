@@ -179,7 +179,7 @@ public final class Vms {
     if (filled.getFirmware() == Firmware.FIRMWARE_UNSPECIFIED) {
       filled.setFirmware(filled.getSecureBoot() ? Firmware.FIRMWARE_UEFI : Firmware.FIRMWARE_BIOS);
     }
-    return filled.clearImageLabels().clearDefaultCpuFlags().build();
+    return filled.clearImageLabels().build();
   }
 
   /// The hardware of an admitted machine, as far as the managers know it.

@@ -243,7 +243,7 @@ final class Qemu {
     }
     var properties = answer.getAsJsonObject("model").getAsJsonObject("props");
     var present =
-        CpuModels.DEFAULT_FLAGS.stream()
+        CpuModels.PROCESSOR_FLAGS.stream()
             .filter(flag -> properties.has(flag) && properties.get(flag).getAsBoolean());
     return Stream.concat(present, CpuModels.HYPER_V_FLAGS.stream().filter(_ -> kvm)).toList();
   }

@@ -44,11 +44,7 @@ final class VmHardware {
     }
     if (spec.getCpuModel().isEmpty()) {
       var best = CPU_MODELS.stream().filter(node.getCpuModelsList()::contains);
-      var flags = spec.getDefaultCpuFlagsList().stream().filter(node.getCpuFlagsList()::contains);
-      hardware.setCpuModel(
-          pins == null
-              ? CpuModels.with(best.findFirst().orElse(""), flags.toList())
-              : pins.cpuModel());
+      hardware.setCpuModel(pins == null ? best.findFirst().orElse("") : pins.cpuModel());
     }
     require("machine type", hardware.getMachineType(), node.getMachineTypesList());
     require("CPU model", CpuModels.base(hardware.getCpuModel()), node.getCpuModelsList());

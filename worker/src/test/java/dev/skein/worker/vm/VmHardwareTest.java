@@ -84,15 +84,4 @@ class VmHardwareTest {
     assertThatThrownBy(() -> attach("IDE", 4, false)).hasMessageContaining("at most 3 disks");
     assertThatThrownBy(() -> attach("SATA", 1, true)).hasMessageContaining("no read-only disks");
   }
-
-  @Test
-  void onlyAFirstStartWithoutAModelTakesTheDefaultFlags() throws Exception {
-    var flags = "default_cpu_flags: ['avx', 'pcid', 'ssbd']";
-    var pins = new VmDiskFiles.Pins("", "", "pc-q35-6.0", "qemu64-v1,+avx");
-
-    assertThat(hardware(flags, null).getCpuModel()).isEqualTo("Nehalem-v1,+avx,+ssbd");
-    assertThat(hardware(flags, null).getDefaultCpuFlagsList()).isEmpty();
-    assertThat(hardware(flags, pins).getCpuModel()).isEqualTo("qemu64-v1,+avx");
-    assertThat(hardware(flags + " cpu_model: '486-v1'", null).getCpuModel()).isEqualTo("486-v1");
-  }
 }

@@ -101,10 +101,10 @@ class VmRuntimeTest {
   }
 
   @Test
-  void aGuestBootsWithTheDefaultFlagsAndItsKeptDiskPinsThem() throws Exception {
+  void aGuestBootsWithFlagsAndItsKeptDiskPinsThem() throws Exception {
     var kept = volume("flags", "/", 8 * MIB);
 
-    assertThat(boots(task("flags", ends, "default_cpu_flags: ['xsave', 'movbe']", kept)))
+    assertThat(boots(task("flags", ends, "cpu_model: 'Westmere-v1,+xsave,+movbe'", kept)))
         .containsExactly("1");
 
     var pins = VmDiskFiles.pins(new VmDiskFiles.Place("flags", data("flags")));

@@ -16,7 +16,6 @@ final class VmFields {
   static YamlMapping addDisks(YamlMapping block, UnreadFields task, TopLevelResources declared) {
     // The managers find them again.
     task.at("VM").take("ImageLabels");
-    task.at("VM").take("DefaultCPUFlags");
     var disks = new ArrayList<YamlMapping>();
     var discs = new ArrayList<String>();
     for (var mount : task.at("ContainerSpec").each("Mounts")) {

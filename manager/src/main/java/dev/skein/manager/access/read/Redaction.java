@@ -103,7 +103,7 @@ public final class Redaction {
           UpgradeStep node_id version
           UserSpec stacks
           VirtualIp network_id addr
-          VmSpec machine_type cpu_model pci_devices card_names default_cpu_flags
+          VmSpec machine_type cpu_model pci_devices card_names
           VmSupport qemu_version machine_types cpu_models cpu_flags
           VolumeBackupConfig repository schedule timezone include
           VolumeClaim service volume

@@ -7,9 +7,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.service.RuntimeKind;
-import dev.skein.model.vm.CpuModels;
 import dev.skein.model.vm.Vms;
-import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.ServiceSpec;
@@ -25,8 +23,7 @@ public final class VmImageRules {
   private VmImageRules() {}
 
   /// Returns the spec with the hardware that its image names, and with its discs' digests. The
-  /// record always has the memory, so that the guest gets what the scheduler has reserved. Only a
-  /// new service gets flags for its processor, so that no guest's hardware changes.
+  /// record always has the memory, so that the guest gets what the scheduler has reserved.
   public static ServiceSpec filled(ClusterState state, ServiceSpec before, ServiceSpec spec) {
     if (!Vms.isVm(spec.getTaskTemplate())) {
       return spec;
@@ -43,32 +40,9 @@ public final class VmImageRules {
       labels = Vms.labels(hardware.toBuilder().setMemoryBytes(memory).build());
     }
     var filled = spec.toBuilder();
-    var vm = filled.getTaskTemplateBuilder().getVmBuilder();
-    vm.clearImageLabels().putAllImageLabels(labels);
-    vm.clearDefaultCpuFlags()
-        .addAllDefaultCpuFlags(
-            Vms.isVm(before.getTaskTemplate())
-                ? before.getTaskTemplate().getVm().getDefaultCpuFlagsList()
-                : vm.getCpuModel().isEmpty() ? sharedCpuFlags(state) : List.of());
+    filled.getTaskTemplateBuilder().getVmBuilder().clearImageLabels().putAllImageLabels(labels);
     DiscRules.pin(state, filled.getTaskTemplateBuilder());
     return filled.build();
-  }
-
-  /// The flags with which a new guest can still migrate to every node, also to one that is down.
-  /// There are none if a node emulates its guests.
-  private static List<String> sharedCpuFlags(ClusterState state) {
-    var nodes =
-        state.nodes().values().stream()
-            .map(node -> node.getDescription().getVm())
-            .filter(support -> support.getAccelerator() != Accelerator.ACCELERATOR_UNSPECIFIED)
-            .toList();
-    if (nodes.isEmpty()
-        || nodes.stream().anyMatch(node -> node.getAccelerator() != Accelerator.ACCELERATOR_KVM)) {
-      return List.of();
-    }
-    return CpuModels.DEFAULT_FLAGS.stream()
-        .filter(flag -> nodes.stream().allMatch(node -> node.getCpuFlagsList().contains(flag)))
-        .toList();
   }
 
   /// Checks a new or changed service.

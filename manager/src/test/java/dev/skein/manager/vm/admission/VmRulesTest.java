@@ -16,7 +16,6 @@ import dev.skein.model.service.Defaults;
 import dev.skein.model.vm.CpuModels;
 import dev.skein.model.vm.Discs;
 import dev.skein.model.vm.Vms;
-import dev.skein.proto.v1.Accelerator;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Firmware;
@@ -33,7 +32,6 @@ import dev.skein.state.Kinds;
 import java.security.SecureRandom;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -307,44 +305,11 @@ class VmRulesTest {
     assertThat(world.work().running("erp")).extracting(Task::getNodeId).containsExactly("fit");
   }
 
-  private void kvm(String name, String... flags) {
-    world.node(
-        name,
-        node -> {
-          var support = node.getDescriptionBuilder().clearVm().getVmBuilder();
-          support.setAccelerator(Accelerator.ACCELERATOR_KVM).addCpuModels("Westmere-v1");
-          support.addAllCpuFlags(List.of(flags));
-          return node;
-        });
-  }
-
   @Test
-  void aNewMachineGetsTheFlagsThatAllNodesShareAndKeepsThem() throws Exception {
-    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
-    kvm("n1", "avx", "pcid", "ssbd", "hv-time");
-    kvm("n2", "avx", "ssbd", "hv-time");
-    create(machine("legacy", "", "vm {default_cpu_flags: 'pcid'}"));
-    assertThat(template().getVm().getDefaultCpuFlagsList()).containsExactly("avx", "ssbd");
+  void aNodeThatLacksAFlagLacksTheModel() {
+    var node = VmSupport.newBuilder().addCpuModels("Westmere-v1").addCpuFlags("avx").build();
 
-    kvm("n2", "avx", "pcid", "ssbd");
-    update(machine("other", "", "vm {cpus: 2}"), false);
-
-    assertThat(template().getVm().getDefaultCpuFlagsList()).containsExactly("avx", "ssbd");
-    var support = Objects.requireNonNull(world.state().node("n2")).getDescription().getVm();
-    assertThat(CpuModels.lack(support, "Westmere-v1,+avx,+pcid")).isNull();
-    assertThat(CpuModels.lack(support, "Westmere-v1,+avx,+hv-time")).isEqualTo("CPU flag hv-time");
-  }
-
-  @Test
-  void aMachineThatHasNoFlagsGetsNoneLater() throws Exception {
-    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
-    kvm("n1", "avx");
-    kvm("older");
-    create(machine("legacy", "", ""));
-    kvm("older", "avx");
-
-    update(machine("other", "", ""), false);
-
-    assertThat(template().getVm().getDefaultCpuFlagsList()).isEmpty();
+    assertThat(CpuModels.lack(node, "Westmere-v1,+avx")).isNull();
+    assertThat(CpuModels.lack(node, "Westmere-v1,+avx,+hv-time")).isEqualTo("CPU flag hv-time");
   }
 }

@@ -32,6 +32,7 @@ final class BodyInputStream extends InputStream {
       return 0;
     }
     if (left == 0 && !nextChunk()) {
+      connection.answerEnded();
       return -1;
     }
     int count = in.read(buffer, offset, (int) Math.min(length, left));

@@ -9,14 +9,15 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// The user's contexts: names for daemons. Each is a directory with the files `host` and
-/// `description`, and with copies of its TLS files or a `token`. The file `current` names the
-/// chosen one.
+/// `description`, and with copies of its TLS files or a `token`, or with the [KnownManagers] in
+/// `managers`. The file `current` names the chosen one.
 public final class ContextStore {
 
   /// The context that stands for `SKEIN_HOST`, the local cluster or the user's own daemon.
@@ -162,6 +163,23 @@ public final class ContextStore {
     return own != null && own.endpoint() instanceof DaemonAddress.Tcp && own.tls() == null
         ? ApiLogin.ofPage(own.endpoint(), ApiToken.parse(text(directory(name).resolve("token"))))
         : null;
+  }
+
+  /// Nothing is known if the file is missing or damaged.
+  KnownManagers managers(String name) {
+    try {
+      return KnownManagers.parse(text(directory(name).resolve("managers")));
+    } catch (IOException damaged) {
+      return KnownManagers.parse("");
+    }
+  }
+
+  Instant managersStoredAt(String name) {
+    return Instant.ofEpochMilli(directory(name).resolve("managers").toFile().lastModified());
+  }
+
+  void putManagers(String name, KnownManagers known) throws IOException {
+    write(existing(name).resolve("managers"), line(known.text()));
   }
 
   public void remove(String name) throws IOException {

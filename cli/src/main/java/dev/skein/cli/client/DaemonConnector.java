@@ -17,6 +17,7 @@ final class DaemonConnector {
   private final @Nullable TlsFiles tls;
   private DaemonAddress endpoint;
   private @Nullable ApiLogin login;
+  private @Nullable ContextManagers managers;
 
   DaemonConnector(DaemonAddress endpoint, @Nullable TlsFiles tls) {
     this.endpoint = endpoint;
@@ -27,7 +28,11 @@ final class DaemonConnector {
     login = given;
   }
 
-  /// With a token, this is the manager that answered last.
+  void use(@Nullable ContextManagers given) {
+    managers = given;
+  }
+
+  /// With a token or a context, this is the manager that answered last.
   DaemonAddress endpoint() {
     return endpoint;
   }
@@ -37,10 +42,45 @@ final class DaemonConnector {
       return connectToManager(login);
     }
     try {
-      return HttpConnection.open(endpoint, tls, login == null ? null : login.token());
+      return open();
+    } catch (UnreachableException e) {
+      if (!moveOn()) {
+        throw e;
+      }
+      return open();
+    }
+  }
+
+  private HttpConnection open() throws UnreachableException {
+    try {
+      if (managers != null) {
+        endpoint = managers.current();
+        managers.logIn();
+      }
+      HttpConnection opened =
+          HttpConnection.open(endpoint, tls, login == null ? null : login.token());
+      if (managers != null) {
+        managers.learnIfDue();
+      }
+      return opened;
     } catch (IOException e) {
       throw new UnreachableException(
           "Cannot connect to the Skein daemon at " + endpoint + ". " + advice(e), e);
+    }
+  }
+
+  /// Lets the next connection lead to another manager of the context. Returns false if none answers.
+  boolean moveOn() {
+    return managers != null && managers.moveOn(endpoint);
+  }
+
+  /// Throws if another manager stands in for the context's host.
+  void requireOwnHost() throws UnreachableException {
+    if (managers != null && !endpoint.equals(managers.own())) {
+      throw new UnreachableException(
+          "Cannot connect to the Skein daemon at %s. This command concerns that node itself, so no other manager stands in. To mean another node, name it with -H."
+              .formatted(managers.own()),
+          null);
     }
   }
 
@@ -74,7 +114,7 @@ final class DaemonConnector {
             + " SKEIN_HOST=tcp://MANAGER:PORT.";
       }
       if (isDenied(e)) {
-        return "You may not use this socket: run as its owner or as root.";
+        return "You may not use this socket: run as its owner or as root." + admission(path);
       }
       // A daemon's socket may be missing for a while, but a laptop has no directory for it either.
       boolean hasNoDaemon =
@@ -105,6 +145,15 @@ final class DaemonConnector {
           .formatted(cause.getMessage());
     }
     return "Is the daemon running? (" + e.getMessage() + ")";
+  }
+
+  /// Over ssh, the far end prints this.
+  private static String admission(String socket) {
+    String user = System.getProperty("user.name");
+    return socket.equals("/run/skein/skein.sock")
+        ? " To give the user %1$s access, which is as good as root, run this on the node and then log in anew: sudo groupadd -f --system skein-admin && sudo gpasswd -a %1$s skein-admin && sudo chgrp skein-admin %2$s"
+            .formatted(user, socket)
+        : "";
   }
 
   String explainUnauthorized(String refusal) {

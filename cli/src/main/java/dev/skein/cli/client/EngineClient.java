@@ -78,6 +78,17 @@ public final class EngineClient implements Closeable, TypedClient {
     return this;
   }
 
+  /// Tries these managers while the daemon can't be reached; null for none.
+  public EngineClient orElse(@Nullable ContextManagers managers) {
+    connector.use(managers);
+    return this;
+  }
+
+  /// Throws if another manager answers in place of the context's host.
+  public void requireOwnHost() throws UnreachableException {
+    connector.requireOwnHost();
+  }
+
   /// The daemon's address.
   public DaemonAddress endpoint() {
     return connector.endpoint();
@@ -209,7 +220,7 @@ public final class EngineClient implements Closeable, TypedClient {
 
   /// As [#stream(String)], with another method.
   public Stream stream(String method, String target) throws IOException {
-    HttpConnection.Response response = send(request(method, target, null, JSON));
+    HttpConnection.Response response = send(method, target, request(method, target, null, JSON));
     if (response.status() >= 400) {
       throw refusal(response);
     }
@@ -383,13 +394,28 @@ public final class EngineClient implements Closeable, TypedClient {
   @FunctionalInterface
   private interface Request {
     HttpConnection.Response send(HttpConnection connection) throws IOException;
+
+    /// Whether its body can be written again.
+    default boolean isRepeatable() {
+      return false;
+    }
   }
 
   /// @param accept the media types that the caller understands
   private Request request(String method, String target, @Nullable JsonElement body, String accept) {
     byte[] json = body == null ? null : Json.write(body).getBytes(StandardCharsets.UTF_8);
     String losses = consent == null ? "" : consent.header();
-    return current -> current.exchange(method, target, accept, registryAuth, losses, json);
+    return new Request() {
+      @Override
+      public HttpConnection.Response send(HttpConnection current) throws IOException {
+        return current.exchange(method, target, accept, registryAuth, losses, json);
+      }
+
+      @Override
+      public boolean isRepeatable() {
+        return true;
+      }
+    };
   }
 
   private <T> T exchange(
@@ -400,7 +426,7 @@ public final class EngineClient implements Closeable, TypedClient {
     Watch watch = new Watch(this, answered, timeoutSeconds);
     watch.start();
     try {
-      HttpConnection.Response response = send(request);
+      HttpConnection.Response response = send(method, target, request);
       if (response.status() >= 400) {
         ApiException refusal = refusal(response);
         throw refusal.status() == IN_DOUBT && !method.equals("GET")
@@ -451,12 +477,33 @@ public final class EngineClient implements Closeable, TypedClient {
         : new UnknownOutcomeException(message, target, body, cause);
   }
 
-  private HttpConnection.Response send(Request request) throws IOException {
+  private HttpConnection.Response send(String method, String target, Request request)
+      throws IOException {
+    HttpConnection first = connectionFor(method, target);
+    try {
+      return send(first, request);
+    } catch (UnreachableException e) {
+      // Here it proves that no daemon got the request: ssh has found none behind its login.
+      if (!request.isRepeatable() || !connector.moveOn()) {
+        throw e;
+      }
+      return send(connectionFor(method, target), request);
+    }
+  }
+
+  private HttpConnection connectionFor(String method, String target) throws UnreachableException {
     HttpConnection current = connection;
     if (current == null) {
       current = connector.connect();
       connection = current;
     }
+    if (endpoint() instanceof DaemonAddress.Ssh && ContextManagers.changesNode(method, target)) {
+      requireOwnHost();
+    }
+    return current;
+  }
+
+  private HttpConnection.Response send(HttpConnection current, Request request) throws IOException {
     try {
       return request.send(current);
     } catch (IOException e) {

@@ -203,6 +203,7 @@ final class HttpConnection implements Closeable {
     InputStream body;
     if (method.equals("HEAD") || code == 204 || code == 304) {
       body = InputStream.nullInputStream();
+      answerEnded();
     } else if (chunked || length >= 0) {
       body = new BodyInputStream(this, in, chunked ? -1 : length);
     } else {
@@ -210,6 +211,13 @@ final class HttpConnection implements Closeable {
       keepAlive = false;
     }
     return new Response(code, contentType, body, keepAlive, index);
+  }
+
+  /// Notes that the last byte of an answer has been read.
+  void answerEnded() {
+    if (transport instanceof SshChannel channel) {
+      channel.rest();
+    }
   }
 
   /// The receiving side, for a caller that speaks HTTP itself.

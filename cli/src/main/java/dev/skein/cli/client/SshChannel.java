@@ -1,37 +1,31 @@
 package dev.skein.cli.client;
 
-import dev.skein.host.process.Subprocess;
 import java.io.BufferedInputStream;
 import java.io.Closeable;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.InterruptedIOException;
 import java.io.OutputStream;
 import java.lang.ProcessBuilder.Redirect;
-import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.concurrent.TimeUnit;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 
 /// A connection to a daemon through `ssh` and `skein system dial-stdio`. ssh has the terminal and
-/// standard error for its prompts and messages. The connections of a process to one machine share a
-/// login, through ssh's control socket.
+/// standard error for its prompts and messages. The connections to one machine share a login; see
+/// [SshLogins].
 ///
 /// One thread may read while another writes, and any may close.
 public final class SshChannel implements Closeable {
+  private static final SshLogins LOGINS = new SshLogins(System.getenv());
+  private static final AtomicBoolean IS_USED = new AtomicBoolean();
 
-  /// Guarded by the class.
-  private static final List<Login> LOGINS = new ArrayList<>();
-
-  /// sshd allows 10 for a login by default, and may still count one that has just ended.
-  private static final int SESSIONS_MAX = 9;
+  /// The connections on which the daemon may still be sending.
+  private static final Set<SshChannel> BUSY = ConcurrentHashMap.newKeySet();
 
   private static final int END_MILLIS = 2000;
 
@@ -43,95 +37,63 @@ public final class SshChannel implements Closeable {
   private static volatile boolean dying;
 
   private final DaemonAddress.Ssh endpoint;
+  private final SshLogins.Login login;
   private final Process ssh;
+  private final Thread errors;
   private volatile boolean answered;
   private volatile boolean closed;
 
-  private SshChannel(DaemonAddress.Ssh endpoint, Process ssh) {
+  private SshChannel(DaemonAddress.Ssh endpoint, SshLogins.Session session) {
     this.endpoint = endpoint;
-    this.ssh = ssh;
-  }
-
-  /// @param control the socket of ssh's master process, in a private directory
-  private record Login(DaemonAddress.Ssh endpoint, Path control, List<Process> sessions) {
-    boolean hasRoom() {
-      sessions.removeIf(session -> !session.isAlive());
-      return sessions.size() < SESSIONS_MAX && Files.exists(control);
-    }
+    login = session.login();
+    ssh = session.process();
+    errors = Thread.ofPlatform().name("ssh-errors").daemon().unstarted(this::passErrorsOn);
   }
 
   /// Returns when the user is logged in, so that no time limit runs while ssh asks.
-  static synchronized SshChannel open(DaemonAddress.Ssh endpoint) throws IOException {
-    Login login = loginWithRoom(endpoint);
-    Process session = start(session(endpoint, login.control));
-    login.sessions.add(session);
-    return new SshChannel(endpoint, session);
+  static SshChannel open(DaemonAddress.Ssh endpoint) throws IOException {
+    SshChannel channel =
+        new SshChannel(endpoint, logins().start(endpoint, dialing(endpoint), false, messages));
+    channel.errors.start();
+    return channel;
+  }
+
+  /// A login that outlives this process must not get its standard error, whose reader would wait.
+  private void passErrorsOn() {
+    try {
+      ssh.getErrorStream()
+          .transferTo(messages.equals(Redirect.INHERIT) ? System.err : OutputStream.nullOutputStream());
+    } catch (IOException ended) {
+      // The connection was closed.
+    }
+  }
+
+  /// Logs in unless the user is logged in, and gives up soon on a silent machine.
+  static void logInSoon(DaemonAddress.Ssh endpoint) throws IOException {
+    var _ = logins().withRoom(endpoint, true, messages);
   }
 
   /// Runs a command line of the other machine's login shell, with its errors in its output. Returns
   /// when the user is logged in.
-  public static synchronized Process run(DaemonAddress.Ssh endpoint, String command)
-      throws IOException {
-    Login login = loginWithRoom(endpoint);
-    List<String> words =
-        ssh(endpoint, login.control, "-T", "-oControlMaster=no", "-oBatchMode=yes");
-    words.add(command);
-    Process session =
-        new ProcessBuilder(ClientSystem.detached(words, System.getenv().getOrDefault("PATH", "")))
-            .redirectErrorStream(true)
-            .start();
-    login.sessions.add(session);
-    return session;
+  public static Process run(DaemonAddress.Ssh endpoint, String command) throws IOException {
+    return logins().start(endpoint, command, true, messages).process();
   }
 
   /// The name or address that ssh connects to, which its configuration may give for an alias.
   public static String hostName(DaemonAddress.Ssh endpoint) throws IOException {
-    String settings = Subprocess.of(start(ssh(endpoint, Path.of("none"), "-GT"))).await().output();
-    return settings.replaceFirst("(?sm).*^hostname (\\S+).*", "$1");
+    return SshCommands.Settings.of(endpoint).get("hostname");
   }
 
-  private static Login loginWithRoom(DaemonAddress.Ssh endpoint) throws IOException {
-    Login login = null;
-    for (Login each : LOGINS) {
-      login = each.endpoint.equals(endpoint) && each.hasRoom() ? each : login;
-    }
-    return login == null ? logIn(endpoint) : login;
-  }
-
-  private static Login logIn(DaemonAddress.Ssh endpoint) throws IOException {
-    if (LOGINS.isEmpty()) {
+  private static SshLogins logins() {
+    if (!IS_USED.getAndSet(true)) {
       Runtime.getRuntime().addShutdownHook(new Thread(SshChannel::logOutAtSignal, "log-out"));
     }
-    // A socket's path has at most 104 bytes on macOS, whose own temporary directory is long.
-    Path control = Files.createTempDirectory(Path.of("/tmp"), "skein-ssh").resolve("s");
-    Login login = new Login(endpoint, control, new ArrayList<>());
-    LOGINS.add(login);
-    // The time ends the login of a process that was killed.
-    List<String> command =
-        ssh(
-            endpoint,
-            control,
-            "-fN",
-            "-oControlMaster=yes",
-            "-oControlPersist=60",
-            // A machine that loses its power, or a laptop that changes networks, closes nothing.
-            "-oServerAliveInterval=30",
-            endpoint.prompts() ? "-oConnectTimeout=30" : "-oConnectTimeout=2");
-    if (!endpoint.prompts()) {
-      command.add(1, "-oBatchMode=yes");
-    }
-    Process master = start(command);
-    if (!hasEnded(master, Integer.MAX_VALUE) || master.exitValue() != 0) {
-      throw new ConnectException("ssh could not log in.");
-    }
-    return login;
+    return LOGINS;
   }
 
-  /// Forwards a port of this machine's loopback to an address of the other machine, for as long as
-  /// the login lasts. Returns that port: the same number if it is free.
-  public static synchronized int forward(DaemonAddress.Ssh endpoint, String host, int port)
-      throws IOException {
-    Login login = LOGINS.isEmpty() ? logIn(endpoint) : LOGINS.getLast();
+  /// Forwards a port of this machine's loopback to an address of the other machine, until
+  /// [#logOut]. Returns that port: the same number if it is free.
+  public static int forward(DaemonAddress.Ssh endpoint, String host, int port) throws IOException {
     int local = port;
     try (ServerSocket _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
       // It is free.
@@ -140,47 +102,21 @@ public final class SshChannel implements Closeable {
         local = any.getLocalPort();
       }
     }
-    String ends = "-L127.0.0.1:" + local + ":" + host + ":" + port;
-    Process asking =
-        start(
-            List.of(
-                "ssh", "-F/dev/null", "-S", login.control.toString(), "-Oforward", ends, "any"));
-    if (!hasEnded(asking, Integer.MAX_VALUE) || asking.exitValue() != 0) {
+    if (!logins().forward(endpoint, "-L127.0.0.1:" + local + ":" + host + ":" + port, messages)) {
       throw new IOException("ssh could not forward the port " + local + ".");
     }
     return local;
   }
 
-  /// `^C` does not reach it, so that the command decides how its connections end.
-  static List<String> session(DaemonAddress.Ssh endpoint, Path control) {
-    List<String> words = ssh(endpoint, control, "-T", "-oControlMaster=no", "-oBatchMode=yes");
-    // The other machine's shell reads the command. A socket's path has no quotes.
+  /// The command for the other machine's shell. A socket's path has no quotes.
+  static String dialing(DaemonAddress.Ssh endpoint) {
     String host = endpoint.socket().isEmpty() ? "" : "'--host=unix://" + endpoint.socket() + "' ";
-    words.add(endpoint.program() + " " + host + "system dial-stdio");
-    return ClientSystem.detached(words, System.getenv().getOrDefault("PATH", ""));
+    return endpoint.program() + " " + host + "system dial-stdio";
   }
 
-  private static List<String> ssh(DaemonAddress.Ssh endpoint, Path control, String... options) {
-    List<String> words = new ArrayList<>(List.of("ssh", "-a", "-x", "-S", control.toString()));
-    words.addAll(List.of("-oClearAllForwardings=yes", "-oRemoteCommand=none"));
-    words.addAll(List.of(options));
-    if (!endpoint.user().isEmpty()) {
-      words.addAll(List.of("-l", endpoint.user()));
-    }
-    if (endpoint.port() != 0) {
-      words.addAll(List.of("-p", Integer.toString(endpoint.port())));
-    }
-    words.addAll(List.of("--", endpoint.host()));
-    return words;
-  }
-
-  private static Process start(List<String> command) throws IOException {
-    try {
-      return new ProcessBuilder(command).redirectError(messages).start();
-    } catch (IOException e) {
-      throw new IOException(
-          "The program " + command.getFirst() + " can't be started. Is it installed?", e);
-    }
+  /// Lets the next command log in to a machine anew, as it must to get a new group.
+  public static void forgetLogin(DaemonAddress.Ssh endpoint) {
+    LOGINS.discard(endpoint);
   }
 
   /// Hides ssh's messages for later connections, while a command expects them to fail.
@@ -200,35 +136,17 @@ public final class SshChannel implements Closeable {
     }
   }
 
-  /// Ends this process's logins with their connections.
-  public static synchronized void logOut() {
-    for (Login login : LOGINS) {
-      Path control = login.control;
-      try {
-        if (Files.exists(control)) {
-          var _ =
-              hasEnded(
-                  new ProcessBuilder(
-                          "ssh", "-F/dev/null", "-S", control.toString(), "-O", "exit", "any")
-                      .redirectError(Redirect.DISCARD)
-                      .start(),
-                  END_MILLIS);
-        }
-        Files.deleteIfExists(control);
-        Files.deleteIfExists(control.getParent());
-      } catch (IOException e) {
-        // The login ends by itself.
-      }
-    }
+  /// Ends this process's connections. Their logins stay for later commands, unless a stream was cut
+  /// short: its far end would wait for as long as the login lasts.
+  public static void logOut() {
+    BUSY.forEach(channel -> channel.login.discard());
+    BUSY.clear();
+    LOGINS.release();
   }
 
-  private static boolean hasEnded(Process process, int millis) throws InterruptedIOException {
-    try {
-      return process.waitFor(millis, TimeUnit.MILLISECONDS);
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new InterruptedIOException("interrupted");
-    }
+  /// Notes that the daemon's answer is complete.
+  void rest() {
+    BUSY.remove(this);
   }
 
   InputStream in() {
@@ -240,6 +158,7 @@ public final class SshChannel implements Closeable {
         }
         int count = in.read(bytes, offset, length);
         if (count < 0) {
+          rest();
           explainEnd();
         }
         answered |= count > 0;
@@ -273,6 +192,7 @@ public final class SshChannel implements Closeable {
 
       @Override
       public void write(byte[] bytes, int offset, int length) throws IOException {
+        BUSY.add(SshChannel.this);
         try {
           pipe.write(bytes, offset, length);
           pipe.flush();
@@ -304,9 +224,16 @@ public final class SshChannel implements Closeable {
     if (closed) {
       throw new IOException("it was closed");
     }
-    if (answered || !hasEnded(ssh, END_MILLIS)) {
+    if (answered || !SshCommands.hasEnded(ssh, END_MILLIS)) {
       return;
     }
+    try {
+      errors.join(END_MILLIS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    // The user may be about to get a group, which only a new login has.
+    login.discard();
     String advice =
         switch (ssh.exitValue()) {
           case 2 -> "Is Skein on that machine older than this client?";

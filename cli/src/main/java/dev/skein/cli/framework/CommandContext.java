@@ -2,6 +2,7 @@ package dev.skein.cli.framework;
 
 import com.google.gson.JsonElement;
 import dev.skein.cli.client.ApiLogin;
+import dev.skein.cli.client.ContextManagers;
 import dev.skein.cli.client.ContextStore;
 import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.EngineClient;
@@ -42,6 +43,7 @@ public final class CommandContext {
   private @Nullable String tlsKey;
   private @Nullable List<Integer> size;
   private @Nullable ApiLogin login;
+  private @Nullable ContextManagers managers;
   private boolean shared;
   private boolean shareable = true;
 
@@ -92,6 +94,7 @@ public final class CommandContext {
   public void connectTo(
       @Nullable String host, @Nullable String ca, @Nullable String cert, @Nullable String key) {
     this.host = host;
+    managers = null;
     this.tlsCa = ca;
     this.tlsCert = cert;
     this.tlsKey = key;
@@ -100,6 +103,7 @@ public final class CommandContext {
   /// Sets the value of `--context`; null or empty for none.
   public void useContext(@Nullable String name) {
     contextName = name == null || name.isEmpty() ? null : name;
+    managers = null;
   }
 
   /// Without options, leads to a daemon of this machine: the user's stored context is ignored, and
@@ -385,6 +389,23 @@ public final class CommandContext {
       // The resident client has another working directory, and must hold no keys.
       requireOwnProcess();
     }
-    return new EngineClient(endpoint, tls(), timeoutSeconds).with(login());
+    EngineClient client = new EngineClient(endpoint, tls(), timeoutSeconds).with(login());
+    return endpoint instanceof DaemonAddress.Ssh ? client.orElse(managers()) : client;
+  }
+
+  /// The managers of the context; null unless it leads to a machine's own daemon over ssh.
+  public @Nullable ContextManagers managers() {
+    ContextStore.Context stored = managers == null && tokensManager() == null ? storedContext() : null;
+    if (stored != null
+        && stored.endpoint() instanceof DaemonAddress.Ssh ssh
+        && ssh.socket().isEmpty()) {
+      managers = new ContextManagers(contexts(), stored.name(), ssh, wall, this::warnAtOnce);
+    }
+    return managers;
+  }
+
+  private void warnAtOnce(String warning) {
+    warn(warning);
+    err.flush();
   }
 }

@@ -19,6 +19,7 @@ public final class NodeLookup {
       return reference;
     }
     String own = Json.text(client.object("/info"), "Swarm.NodeID");
+    client.requireOwnHost();
     if (own.isEmpty()) {
       throw new FailureException(
           "This node is not in a swarm. Make one with 'skein swarm init', or join one.");

@@ -10,16 +10,21 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class SshTest {
 
   private static List<String> command(String host) {
-    return SshChannel.session((DaemonAddress.Ssh) DaemonAddress.parse(host), Path.of("/s"));
+    var endpoint = (DaemonAddress.Ssh) DaemonAddress.parse(host);
+    return SshLogins.session(endpoint, Path.of("/s"), SshChannel.dialing(endpoint));
   }
 
   @Test
@@ -50,6 +55,27 @@ class SshTest {
     } finally {
       SshChannel.logOut();
     }
+  }
+
+  @Test
+  void aLoginsPlaceIsFoundAgainButNeverShared(@TempDir Path runtime) throws IOException {
+    var environment = Map.of("XDG_RUNTIME_DIR", runtime.toString());
+    Path first;
+    try (var sockets = ControlSockets.open(environment)) {
+      first = sockets.take("a").socket();
+      assertThat(List.of(first, sockets.take("a").socket(), sockets.take("b").socket()))
+          .doesNotHaveDuplicates();
+    }
+    try (var sockets = ControlSockets.open(environment)) {
+      assertThat(sockets.take("a").socket()).isEqualTo(first).startsWithRaw(runtime);
+    }
+    Files.setPosixFilePermissions(first.getParent(), PosixFilePermissions.fromString("rwxrwxrwx"));
+    Path temporary;
+    try (var sockets = ControlSockets.open(environment)) {
+      assertThat(sockets.lasts()).isFalse();
+      temporary = sockets.take("a").socket().getParent();
+    }
+    assertThat(temporary).doesNotExist();
   }
 
   @Test

@@ -10,7 +10,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 
-/// A user whose `ssh` reaches Debian's sshd through a pipe, whatever the host's name. The other
+/// A user whose `ssh` reaches Debian's sshd through a pipe, whatever the host's name except `down`. The other
 /// side has only `skein` and its link `docker` in its PATH, beside the system's programs. Needs
 /// root.
 public final class SshLogin {
@@ -35,6 +35,9 @@ public final class SshLogin {
     Files.writeString(
         home.resolve("ssh_config"),
         """
+        Host down
+        ProxyCommand false
+        Host *
         ProxyCommand /usr/sbin/sshd -i -f %1$s/sshd_config -E %1$s/log
         IdentityFile %1$s/key
         UserKnownHostsFile %1$s/known_hosts
@@ -59,11 +62,17 @@ public final class SshLogin {
         Map.of(
             "HOME", home.toString(),
             "XDG_CONFIG_HOME", "",
+            "XDG_RUNTIME_DIR", home.toString(),
             "SKEIN_HOST", "",
             "SKEIN_NO_BUILD", "1",
             "PATH",
                 "%s/bin:%s:%s"
                     .formatted(home, Launcher.script().getParent(), System.getenv("PATH"))));
+  }
+
+  /// Ends the logins that commands have kept.
+  public void logOut() throws IOException, InterruptedException {
+    run("for each in skein-ssh/* own; do [ ! -S $each ] || ssh -S $each -O exit any || true; done").ok();
   }
 
   /// How often the user has logged in.

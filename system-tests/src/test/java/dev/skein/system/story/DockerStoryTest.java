@@ -235,7 +235,10 @@ final class DockerStoryTest {
     // This takes several connections, and ends only if the end of the input arrives.
     assertThat(user.run("head -c 3000000 /dev/zero | skein exec -i far wc -c").ok().text())
         .isEqualTo("3000000");
+    user.run("skein service ls").ok();
     assertThat(user.logins()).isEqualTo(1);
+    aKeptLoginIsReplacedOrLeftToTheUsersOwn(user);
+    anotherManagerStandsIn(user);
     // Completion gives up after a few seconds, which a busy machine may need for the login.
     Await.soon(
         "completion offers the service",
@@ -265,6 +268,38 @@ final class DockerStoryTest {
     assertThat(refused.code()).isEqualTo(125);
     assertThat(refused.err()).contains("Permission denied", "ssh could not log in");
     user.run("skein -H ssh://root@node" + socket + " service rm far").ok();
+    user.logOut();
+  }
+
+  private static void aKeptLoginIsReplacedOrLeftToTheUsersOwn(SshLogin user) throws Exception {
+    user.run(
+            """
+            master=$(ssh -S "$(find skein-ssh -type s)" -O check any 2>&1 | tr -dc 0-9)
+            kill -STOP $master; trap 'kill -KILL $master' EXIT; skein service ls
+            """)
+        .ok();
+    assertThat(user.logins()).isEqualTo(2);
+    user.logOut();
+    user.run("echo ControlPath $HOME/own >>ssh_config; ssh -MfN root@node >/dev/null 2>&1").ok();
+    user.run("skein service ls && ssh -O exit root@node && sed -i /^ControlPath/d ssh_config").ok();
+    assertThat(user.logins()).isEqualTo(3);
+  }
+
+  private static void anotherManagerStandsIn(SshLogin user) throws Exception {
+    var known = ".config/skein/contexts/%s/managers";
+    user.run(
+            """
+            skein context create off --host ssh://down
+            { grep ^cluster %s; echo host ssh://down; echo manager ssh://root@node; } >%s
+            """
+                .formatted(known.formatted("far"), known.formatted("off")))
+        .ok();
+    assertThat(user.run("skein -c off service inspect far").ok().err())
+        .contains("this command uses ssh://root@node");
+    assertThat(user.run("skein -c off volume create here").failed().err())
+        .contains("no other manager stands in");
+    user.run("sed -i 's/^cluster .*/cluster other/' " + known.formatted("off")).ok();
+    assertThat(user.run("skein -c off service inspect far").code()).isEqualTo(125);
   }
 
   @Test

@@ -14,7 +14,9 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.value.KeyValue;
+import dev.skein.common.net.Cidr;
 import dev.skein.common.net.NumericAddress;
+import dev.skein.model.service.Defaults;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -59,6 +61,7 @@ public final class ClusterCommands {
         .flags(
             Flag.string(
                 "witness", "[user@]host", "A further machine that only votes, and runs no tasks"),
+            SwarmCommands.POOL,
             SwarmCommands.AUTOPILOT)
         .examples(
             "skein cluster create prod root@203.0.113.1 root@203.0.113.2 root@203.0.113.3",
@@ -95,6 +98,8 @@ public final class ClusterCommands {
       // The first machine founds the cluster, and the next ones become its managers.
       machines.add(1, witness);
     }
+    var pools = pools(arguments);
+    ClusterSetup setup;
     try (var packages = new Packages(arguments.text("package"))) {
       var survey = survey(context, arguments, machines);
       // An earlier attempt may have founded the cluster.
@@ -115,18 +120,25 @@ public final class ClusterCommands {
           before = ClusterFacts.read(client);
         }
       }
+      var present = before.cluster().getDefaultAddrPoolList();
+      if (before.exists() && !pools.isEmpty() && !pools.equals(present)) {
+        throw new FailureException(
+            "The cluster is founded already, and keeps its --default-addr-pool %s. Nothing was changed."
+                .formatted(String.join(",", present)));
+      }
       var version = before.exists() ? before.version() : packages.version();
       var plan = survey.plan(before, managers, managersMax(arguments, CREATED_MANAGERS_MAX));
-      var setup = new ClusterSetup(context, survey, plan);
+      setup = new ClusterSetup(context, survey, plan);
       if (witness != null) {
         setup.useWitness(witness, before);
       }
       setup.install(packages, version, managers);
-      var first = before.exists() ? managers.getFirst() : setup.found(name);
-      // Whoever finds the context's manager down sees the others in `context ls`.
+      var first = before.exists() ? managers.getFirst() : setup.found(name, pools);
       var description =
           "Cluster of " + String.join(" ", machines.stream().map(Machine::name).toList());
       store.put(new ContextStore.Context(name, description, first.address(), null));
+      context.connectTo(null, null, null, null);
+      context.useContext(name);
       try (var client = first.client()) {
         setup.complete(client);
       }
@@ -136,12 +148,39 @@ public final class ClusterCommands {
     if (!store.current().equals(name)) {
       context.warn("SKEIN_HOST or SKEIN_CONTEXT is set, and takes precedence");
     }
-    context.connectTo(null, null, null, null);
-    context.useContext(name);
+    boolean works;
+    try (var client = context.client()) {
+      works = setup.examine(client);
+    }
     if (arguments.has("autopilot")) {
       ProductionOffers.offerWithAutopilot(context, arguments.is("autopilot"));
     } else {
       ProductionOffers.offer(context);
+    }
+    return outcome(works);
+  }
+
+  /// The daemon would refuse a wrong one only after the installation.
+  private static List<String> pools(Arguments arguments) {
+    var pools = new ArrayList<Cidr>();
+    for (var text : arguments.texts(SwarmCommands.POOL.name())) {
+      var pool = UsageException.unless(() -> Cidr.parse(text.strip()));
+      if (!pool.isIpv4()
+          || pool.prefixLength() > Defaults.SUBNET_SIZE
+          || pools.stream().anyMatch(pool::overlaps)) {
+        throw new UsageException(
+            "invalid --default-addr-pool %s: give separate IPv4 ranges that each hold a /%d"
+                .formatted(pool, Defaults.SUBNET_SIZE));
+      }
+      pools.add(pool);
+    }
+    return pools.stream().map(Cidr::toString).toList();
+  }
+
+  private static int outcome(boolean works) throws FailureException {
+    if (!works) {
+      throw new FailureException(
+          "The machines are nodes now, but the packets of their tasks don't get through: see the failed checks above.");
     }
     return ExitCode.SUCCESS;
   }
@@ -171,8 +210,8 @@ public final class ClusterCommands {
       var setup = new ClusterSetup(context, survey, survey.plan(before, managers, most));
       setup.install(packages, before.version(), nodes);
       setup.complete(client);
+      return outcome(setup.examine(client));
     }
-    return ExitCode.SUCCESS;
   }
 
   private static MachineSurvey survey(

@@ -59,19 +59,27 @@ record ClusterFacts(Cluster cluster, List<Node> nodes) {
     var peers =
         tunnel.getUnreachedNodeIdsList().stream()
             .map(id -> node(id).map(ClusterFacts::hostname).orElse(id));
-    if (!NodeStates.isReady(node)) {
+    if (!tunnel.getError().isEmpty() && tunnel.getPhase() != TunnelPhase.TUNNEL_PHASE_ON) {
+      // This comes first, because it causes the other lacks.
+      return "encryption: " + tunnel.getError();
+    } else if (!NodeStates.isReady(node)) {
       return "its connection to a manager";
     } else if (lack != null) {
       return "containers: " + lack;
     } else if (tunnel.getUnreachedNodeIdsCount() > 0) {
       return "an answer on %d/udp from %s".formatted(udpPort(), String.join(", ", peers.toList()));
     } else if (encrypts() && tunnel.getPhase() != TunnelPhase.TUNNEL_PHASE_ON) {
-      return tunnel.getError().isEmpty() ? "encryption" : "encryption: " + tunnel.getError();
+      return "encryption";
     } else if (isManager(node) && !managerAddresses().contains(node.getManagerStatus().getAddr())) {
       var problem = node.getManagerProblem();
       return "its place among the managers" + (problem.isEmpty() ? "" : ": " + problem);
     }
     return "";
+  }
+
+  /// Whether a node that does not work says itself why its tunnel or its containers can't start.
+  boolean hasFault(Node node) {
+    return awaited(node).matches("(?s)(encryption|containers): .*");
   }
 
   /// The nodes that are managers, or are to become managers.

@@ -2,42 +2,41 @@ package dev.skein.cli.command.cluster;
 
 import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.client.ApiException;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.cluster.NodePlanner.Place;
 import dev.skein.cli.command.cluster.NodePlanner.Plan;
 import dev.skein.cli.command.cluster.NodePlanner.Reach;
+import dev.skein.cli.command.doctor.DoctorCommand;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
-import dev.skein.cli.progress.Poller;
+import dev.skein.cli.framework.FailureMessages;
 import dev.skein.model.node.NodeLabels;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.JoinRequest;
-import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRole;
-import dev.skein.proto.v1.NodeSpec;
 import java.io.IOException;
-import java.net.Inet6Address;
-import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Carries out a plan: installs, founds, joins, promotes, and waits until the nodes work. It keeps
 /// no state of its own. After an interruption, a new survey finds what is left to do.
 final class ClusterSetup {
-  private static final Duration READY_LIMIT = Duration.ofMinutes(5);
-  private static final Duration LOOK_PAUSE = Duration.ofMillis(250);
+  /// The doctor's check that sends packets from a task's namespace.
+  private static final String TASK_CHECK = "TBD";
 
   private final CommandContext context;
   private final Map<Machine, MachineFacts> facts;
   private final MachineProgress progress;
+  private final MachineSurvey survey;
   private final Plan plan;
+  private final List<String> warnings = new ArrayList<>();
 
   /// The machines that are no nodes yet.
   private final Map<Machine, Place> places = new HashMap<>();
@@ -46,6 +45,7 @@ final class ClusterSetup {
 
   ClusterSetup(CommandContext context, MachineSurvey survey, Plan plan) {
     this.context = context;
+    this.survey = survey;
     this.plan = plan;
     facts = survey.facts();
     progress = survey.progress();
@@ -61,7 +61,12 @@ final class ClusterSetup {
   ///
   /// @param nodes machines of the cluster that may have the package
   void install(Packages packages, String version, List<Machine> nodes) throws IOException {
-    new PackageSetup(context, facts, progress).install(packages, version, places.keySet(), nodes);
+    var ports =
+        PortOffers.make(context, plan.places().stream().map(Place::machine).toList(), progress);
+    var setup = new PackageSetup(context, survey, ports.reserved());
+    setup.install(packages, version, places.keySet(), nodes);
+    warnings.addAll(ports.warnings());
+    warnings.addAll(setup.warnings());
   }
 
   /// Makes a machine the witness. Call it before anything is changed.
@@ -78,11 +83,14 @@ final class ClusterSetup {
   }
 
   /// Founds the cluster, and returns its first manager.
-  Machine found(String name) throws IOException {
+  ///
+  /// @param pools the ranges for subnets; empty for the default
+  Machine found(String name, List<String> pools) throws IOException {
     var first = plan.managers().getFirst();
     var machine = machine(first);
     progress.show(machine.name(), "founding the cluster");
     var request = InitRequest.newBuilder().setAdvertiseAddr(first.address().getHostAddress());
+    request.addAllDefaultAddrPool(pools);
     request.getSpecBuilder().setName(name).getTunnelBuilder().setEnabled(true);
     try (var client = machine.client()) {
       client.post("/swarm/init", ProtoJson.toJson(request.build()));
@@ -98,30 +106,22 @@ final class ClusterSetup {
     var cluster = ClusterFacts.read(client);
     progress.inParallel(
         places.values(), place -> place.machine().name(), place -> join(place, cluster, client));
-    var names = new HashMap<String, String>();
-    facts.values().forEach(each -> names.put(each.text("hostname"), each.name()));
+    var readiness = new NodeReadiness(context, survey);
     for (var node : plan.promoted()) {
-      names.putIfAbsent(ClusterFacts.hostname(node), ClusterFacts.hostname(node));
-      update(client, node.getId(), spec -> spec.setRole(NodeRole.NODE_ROLE_MANAGER));
+      readiness.add(node);
+      NodeSpecs.update(client, node.getId(), spec -> spec.setRole(NodeRole.NODE_ROLE_MANAGER));
     }
     if (witness != null) {
-      update(
+      NodeSpecs.update(
           client,
           Objects.requireNonNull(facts.get(witness)).text("hostname"),
           spec ->
               spec.putLabels(NodeLabels.WITNESS, "true")
                   .setAvailability(NodeAvailability.NODE_AVAILABILITY_DRAIN));
     }
-    var looks =
-        new Poller<>(context, LOOK_PAUSE.toNanos(), () -> ClusterFacts.read(client))
-            .within(READY_LIMIT.toNanos())
-            .toleratingSilence(READY_LIMIT.toNanos(), client);
-    if (!looks.until(now -> show(names, now))) {
-      throw new FailureException(
-          "After %d min, nodes still wait for what their lines say. Mend that, with the help of \"skein doctor\", and repeat this command."
-              .formatted(READY_LIMIT.toMinutes()));
-    }
-    conclude(looks.answer());
+    var working = readiness.await(client);
+    teachContext(client, working);
+    conclude(working);
   }
 
   /// The token travels only in the bodies of requests.
@@ -145,42 +145,11 @@ final class ClusterSetup {
       }
     }
     if (isOpen && !isManager) {
-      update(
+      NodeSpecs.update(
           manager,
           place.machine().text("hostname"),
           spec -> spec.putLabels(NodeLabels.PROMOTABLE, "true"));
     }
-  }
-
-  private synchronized void update(EngineClient client, String id, Consumer<NodeSpec.Builder> edit)
-      throws IOException {
-    client.change(
-        () -> {
-          var node = client.get(RequestTarget.of("/nodes", id), Node.getDefaultInstance());
-          var spec = node.getSpec().toBuilder();
-          edit.accept(spec);
-          var target =
-              RequestTarget.of("/nodes", id)
-                  .path("/update")
-                  .with("version", node.getVersion().getIndex());
-          return client.post(target.toString(), ProtoJson.toJson(spec.build()));
-        });
-  }
-
-  /// Shows each node's state, and returns whether all of them work.
-  ///
-  /// @param names for each node's host name, what its line begins with
-  private boolean show(Map<String, String> names, ClusterFacts cluster) {
-    var allWork = true;
-    for (var each : names.entrySet()) {
-      var node = cluster.named(each.getKey()).orElse(Node.getDefaultInstance());
-      var awaited = cluster.awaited(node);
-      var role = ClusterFacts.isManager(node) ? "manager" : "worker";
-      var ready = "ready: %s %s at %s".formatted(role, each.getKey(), node.getStatus().getAddr());
-      progress.show(each.getValue(), awaited.isEmpty() ? ready : "waiting for " + awaited);
-      allWork &= awaited.isEmpty();
-    }
-    return allWork;
   }
 
   private void conclude(ClusterFacts cluster) {
@@ -189,23 +158,42 @@ final class ClusterSetup {
           "without \"skein swarm update --encrypt\", nodes need more ports than were tested");
     }
     for (var place : plan.places()) {
-      var machine = place.machine();
-      if (place.reach() == Reach.NAT) {
-        context.warn(
-            "%s: no other node reaches it, so it is a worker behind NAT. If that is wrong: %s"
-                .formatted(machine.name(), machine.openingAdvice(cluster.udpPort() + "/udp")));
-      }
-      if (place.address() instanceof Inet6Address) {
-        context.warn(
-            machine.name()
-                + ": its address is IPv6, so its containers get no published ports and no routes");
-      }
-      if (!machine.text("warning").isEmpty()) {
-        context.warn(machine.name() + ": " + machine.text("warning"));
-      }
+      place.warnings(cluster).forEach(text -> context.warn(place.machine().name() + ": " + text));
     }
+    for (var machine : facts.values()) {
+      machine.text("warning").lines().forEach(text -> context.warn(machine.name() + ": " + text));
+    }
+    warnings.forEach(context::warn);
+    context.err().flush();
     var nodes = HumanUnits.count(cluster.nodes().size(), "node");
     var managers = HumanUnits.count(cluster.managers().size(), "manager");
-    context.println("The cluster has " + nodes + ", with " + managers + ".");
+    context.announce("The cluster has " + nodes + ", with " + managers + ".");
+  }
+
+  /// Lets the context try the managers at the addresses that the user has given.
+  private void teachContext(EngineClient client, ClusterFacts cluster) {
+    var managers = context.managers();
+    if (managers != null) {
+      var reached = new HashMap<String, DaemonAddress.Ssh>();
+      facts.forEach(
+          (machine, known) ->
+              cluster
+                  .named(known.text("hostname"))
+                  .ifPresent(node -> reached.put(node.getId(), machine.address())));
+      try {
+        managers.learn(client, reached);
+      } catch (IOException e) {
+        warnings.add("the context could not store the managers: " + FailureMessages.message(e));
+      }
+    }
+  }
+
+  /// Runs the doctor's checks, and shows those that fail.
+  ///
+  /// @return false if the tasks of one of the machines reach nothing
+  boolean examine(EngineClient client) {
+    var hostnames = facts.values().stream().map(each -> each.text("hostname")).toList();
+    return DoctorCommand.showFailures(context, client).stream()
+        .noneMatch(each -> each.getCheck().equals(TASK_CHECK) && hostnames.contains(each.getNode()));
   }
 }

@@ -17,6 +17,7 @@ import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.StringJoiner;
 
 /// A machine that the user's ssh reaches, and that runs `machine.sh`. One thread at a time uses it.
 final class Machine {
@@ -123,7 +124,9 @@ final class Machine {
     var report = new HashMap<>(login);
     report.put("chosen", chosen);
     try (var run = start(BRIEF, "facts", Long.toString(context.now().getEpochSecond()))) {
-      report.putAll(run.finish(ScriptRun.Listener.NONE));
+      var warnings = new StringJoiner("\n");
+      report.putAll(run.finish(ScriptRun.Listener.of("warning", warnings::add)));
+      report.put("warning", warnings.toString());
     }
     try {
       report.put("dialed", InetAddress.getByName(SshChannel.hostName(address)).getHostAddress());
@@ -131,6 +134,13 @@ final class Machine {
       // Only a jump host knows the name.
     }
     return new MachineFacts(name(), report);
+  }
+
+  /// Runs a function of the script that needs no input, and returns the last value of each key.
+  Map<String, String> run(String... arguments) throws IOException {
+    try (var run = start(BRIEF, arguments)) {
+      return run.finish(ScriptRun.Listener.NONE);
+    }
   }
 
   /// Starts a function of the script, as root after [#logIn]. Blocks until the loader runs.

@@ -42,6 +42,13 @@ record MachineFacts(String name, Map<String, String> report) {
     return Stream.of(texts).flatMap(text -> NumericAddress.parse(text).stream());
   }
 
+  /// The ports of other programs, such as `80/tcp`, except sshd's, which a daemon always spares.
+  List<String> usedPorts() {
+    return Stream.of(text("used").split(" "))
+        .filter(port -> port.matches("\\d+/(tcp|udp)") && !port.equals(text("sshd")))
+        .toList();
+  }
+
   /// Says how to open a port, such as `2377/udp`.
   String openingAdvice(String port) {
     return text("opening").replace("PORT", port);
@@ -77,6 +84,18 @@ record MachineFacts(String name, Map<String, String> report) {
           + (ownProblem().isEmpty() ? "" : "; also, " + ownProblem());
     }
     return ownProblem();
+  }
+
+  /// Returns what keeps Skein from being uninstalled without a loss; empty if nothing does.
+  String removalProblem() {
+    if (text("architecture").isEmpty() || !text("foreign").isEmpty()) {
+      return "its Skein is not from the Debian package: drain it, and remove it by hand";
+    } else if (!text("purge").isEmpty()) {
+      return "its package is so old that its removal would delete the volumes: first run \"skein swarm upgrade\", or install the new package there";
+    } else if (text("state").isEmpty() && !text("installed").isEmpty()) {
+      return "its daemon does not answer, so its data can't move; run there: systemctl start skein";
+    }
+    return "";
   }
 
   /// Whether it belongs to any cluster of Skein.

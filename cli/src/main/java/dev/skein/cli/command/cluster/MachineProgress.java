@@ -16,15 +16,17 @@ import java.util.function.Function;
 
 /// Works on several machines at once, and shows a line for each. Thread-safe.
 final class MachineProgress {
-  private final LiveLines view;
+  private final CommandContext context;
   private final Map<String, String> lines = new LinkedHashMap<>();
   private final int width;
+  private LiveLines view;
 
   interface Step<T> {
     void run(T subject) throws IOException;
   }
 
   MachineProgress(CommandContext context, List<Machine> machines, String first) {
+    this.context = context;
     view = new LiveLines(context);
     width = machines.stream().mapToInt(machine -> machine.name().length()).max().orElse(1);
     machines.forEach(machine -> show(machine.name(), first));
@@ -33,6 +35,13 @@ final class MachineProgress {
   synchronized void show(String name, String state) {
     lines.put(name, ("%-" + width + "s  %s").formatted(name, state));
     view.show(lines);
+  }
+
+  /// Lets the lines go on below whatever else has been printed.
+  synchronized void startBelow() {
+    if (context.terminal()) {
+      view = new LiveLines(context);
+    }
   }
 
   /// Waits for the step on all machines, also if it fails on some.

@@ -4,6 +4,7 @@ import dev.skein.common.net.NumericAddress;
 import dev.skein.common.net.PublicAddresses;
 import dev.skein.model.tunnel.Tunnels;
 import dev.skein.proto.v1.Node;
+import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -34,7 +35,25 @@ final class NodePlanner {
     NAT
   }
 
-  record Place(MachineFacts machine, InetAddress address, Reach reach) {}
+  record Place(MachineFacts machine, InetAddress address, Reach reach) {
+    /// What the user should know about this address.
+    List<String> warnings(ClusterFacts cluster) {
+      var warnings = new ArrayList<String>();
+      if (reach == Reach.NAT) {
+        warnings.add(
+            "no other node reaches it, so it is a worker behind NAT. If that is wrong: "
+                + machine.openingAdvice(cluster.udpPort() + "/udp"));
+      } else if (!machine.owns(address) && machine.text("chosen").isEmpty()) {
+        warnings.add(
+            "the other nodes know it as %s, which is its provider's address and not its own. Reserve that address there: if a stop of the machine replaces it, the node is cut off. To use a private address instead, add the machine with --advertise-addr"
+                .formatted(address.getHostAddress()));
+      }
+      if (address instanceof Inet6Address) {
+        warnings.add("its address is IPv6, so its containers get no published ports and no routes");
+      }
+      return warnings;
+    }
+  }
 
   /// @param managers those of the places that become managers; the first founds a new cluster
   /// @param promoted the present workers that become managers

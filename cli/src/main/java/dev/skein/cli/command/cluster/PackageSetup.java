@@ -1,5 +1,7 @@
 package dev.skein.cli.command.cluster;
 
+import dev.skein.cli.client.SshChannel;
+import dev.skein.cli.command.cluster.ScriptRun.Listener;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import java.io.IOException;
@@ -9,7 +11,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import org.jspecify.annotations.Nullable;
 
 /// Installs the package on machines, and starts their daemons. It founds and joins nothing.
@@ -20,11 +24,20 @@ public final class PackageSetup {
   private final CommandContext context;
   private final Map<Machine, MachineFacts> facts;
   private final MachineProgress progress;
+  private final Map<String, List<String>> reserved;
+  private final Queue<String> warnings = new ConcurrentLinkedQueue<>();
 
-  PackageSetup(CommandContext context, Map<Machine, MachineFacts> facts, MachineProgress progress) {
+  /// @param reserved the ports to reserve for other programs, by the machines' names
+  PackageSetup(CommandContext context, MachineSurvey survey, Map<String, List<String>> reserved) {
     this.context = context;
-    this.facts = facts;
-    this.progress = progress;
+    this.reserved = reserved;
+    facts = survey.facts();
+    progress = survey.progress();
+  }
+
+  /// What the machines have warned of during the installation.
+  List<String> warnings() {
+    return List.copyOf(warnings);
   }
 
   /// As [#install(CommandContext, String, String)], with the client's own package.
@@ -44,7 +57,7 @@ public final class PackageSetup {
     try (var packages = new Packages(packagePath)) {
       var survey = MachineSurvey.take(context, List.of(machine), Map.of());
       var known = Objects.requireNonNull(survey.facts().get(machine));
-      var setup = new PackageSetup(context, survey.facts(), survey.progress());
+      var setup = new PackageSetup(context, survey, Map.of());
       if (known.isNode()) {
         setup.install(packages, "", Set.of(), List.of());
       } else if (known.ownProblem().isEmpty()) {
@@ -83,13 +96,15 @@ public final class PackageSetup {
   private void installOn(
       Machine machine, MachineFacts known, String version, Map<String, Packages.Deb> debs)
       throws IOException {
-    try (var run = machine.start(INSTALL_LIMIT, "install", version, known.text("user"))) {
-      ScriptRun.Listener steps =
-          (key, value) -> {
-            if (key.equals("step")) {
-              progress.show(machine.name(), value);
-            }
-          };
+    var user = known.text("user");
+    if (!user.equals("root")) {
+      SshChannel.forgetLogin(machine.address());
+    }
+    var ports = String.join(", ", reserved.getOrDefault(machine.name(), List.of()));
+    try (var run = machine.start(INSTALL_LIMIT, "install", version, user, ports)) {
+      var steps =
+          Listener.of("step", step -> progress.show(machine.name(), step))
+              .and(Listener.of("warning", text -> warnings.add(machine.name() + ": " + text)));
       if (run.readUntil("wants", steps).containsValue("package")) {
         copy(Objects.requireNonNull(debs.get(known.text("architecture"))), machine, run);
       }

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 
 /// One run of `machine.sh`, which reports in lines of a key and a value. One thread owns it.
 final class ScriptRun implements AutoCloseable {
@@ -37,6 +38,22 @@ final class ScriptRun implements AutoCloseable {
     Listener NONE = (_, _) -> {};
 
     void hear(String key, String value) throws IOException;
+
+    /// Hears every value of one key.
+    static Listener of(String wanted, Consumer<String> values) {
+      return (key, value) -> {
+        if (key.equals(wanted)) {
+          values.accept(value);
+        }
+      };
+    }
+
+    default Listener and(Listener other) {
+      return (key, value) -> {
+        hear(key, value);
+        other.hear(key, value);
+      };
+    }
   }
 
   /// @param process runs [#LOADER], with its errors in its output; it is ended at the limit

@@ -10,14 +10,19 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.progress.Poller;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 
 /// `skein doctor`
 public final class DoctorCommand {
   static final String COLUMNS = "{{.Node}}\t{{.Check}}\t{{.Result}}\t{{.Detail}}";
+
+  private static final Duration SETTLE_PAUSE = Duration.ofSeconds(2);
+  private static final Duration SETTLE_LIMIT = Duration.ofSeconds(10);
 
   private DoctorCommand() {}
 
@@ -65,6 +70,32 @@ public final class DoctorCommand {
     }
     context.out().print(format == null ? findings.summary() : findings.render(COLUMNS, format));
     return code;
+  }
+
+  /// Prints the checks that fail after a set-up, and returns them. New nodes get a few seconds.
+  public static List<Finding> showFailures(CommandContext context, EngineClient client) {
+    var looks = new Poller<>(context, SETTLE_PAUSE.toNanos(), () -> failures(client));
+    try {
+      var _ = looks.within(SETTLE_LIMIT.toNanos()).until(List::isEmpty);
+    } catch (IOException e) {
+      context.warn("the checks of \"skein doctor\" could not run: " + e.getMessage());
+      return List.of();
+    }
+    var failed = looks.answer();
+    if (failed.isEmpty()) {
+      context.println("No check of \"skein doctor\" fails.");
+    } else {
+      FindingsPrinter findings = new FindingsPrinter();
+      findings.add(failed);
+      context.println(findings.problems() + "Mend that, and run \"skein doctor\" again.");
+    }
+    return failed;
+  }
+
+  private static List<Finding> failures(EngineClient client) throws IOException {
+    return ask(client).stream()
+        .filter(each -> FindingsPrinter.result(each).equals(FindingsPrinter.FAILED))
+        .toList();
   }
 
   /// @return false if there is no temporary network, as on a worker or without a quorum

@@ -24,15 +24,17 @@ final class FindingsPrinter {
   /// Adds the findings of a daemon. An unknown severity counts as a failure.
   void add(List<Finding> findings) {
     for (Finding each : findings) {
-      String result =
-          switch (each.getSeverity()) {
-            case SEVERITY_WARNING -> WARNING;
-            case SEVERITY_SKIPPED -> SKIPPED;
-            case SEVERITY_UNSPECIFIED, UNRECOGNIZED -> each.getPassed() ? OK : FAILED;
-          };
-      add(each.getNode(), each.getCheck(), result, each.getDetail());
+      add(each.getNode(), each.getCheck(), result(each), each.getDetail());
       advisories += each.getAdvisory() ? 1 : 0;
     }
+  }
+
+  static String result(Finding finding) {
+    return switch (finding.getSeverity()) {
+      case SEVERITY_WARNING -> WARNING;
+      case SEVERITY_SKIPPED -> SKIPPED;
+      case SEVERITY_UNSPECIFIED, UNRECOGNIZED -> finding.getPassed() ? OK : FAILED;
+    };
   }
 
   /// Whether a warning fails a strict run.
@@ -61,8 +63,15 @@ final class FindingsPrinter {
         .render(format, false);
   }
 
-  /// What did not pass, the worst first, and the totals. Nodes with the same finding share it.
+  /// The [#problems] and the totals.
   String summary() {
+    return problems()
+        + "%d ok, %d failed, %d with a warning, %d skipped\n"
+            .formatted(count(OK), count(FAILED), count(WARNING), count(SKIPPED));
+  }
+
+  /// What did not pass, the worst first. Nodes with the same finding share it.
+  String problems() {
     StringBuilder text = new StringBuilder();
     for (String result : List.of(FAILED, WARNING, SKIPPED)) {
       Map<Row, StringJoiner> nodes = new LinkedHashMap<>();
@@ -79,8 +88,6 @@ final class FindingsPrinter {
               text.append("%-8s %s: %s\n".formatted(result, names, each.check()))
                   .append(each.detail().indent(9)));
     }
-    return text
-        + "%d ok, %d failed, %d with a warning, %d skipped\n"
-            .formatted(count(OK), count(FAILED), count(WARNING), count(SKIPPED));
+    return text.toString();
   }
 }

@@ -4,6 +4,7 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.cluster.ClusterCommands;
+import dev.skein.cli.command.cluster.NodeRemoval;
 import dev.skein.cli.command.service.ServiceUpdateCommand;
 import dev.skein.cli.command.swarm.SwarmCommands;
 import dev.skein.cli.command.task.NodeLookup;
@@ -157,10 +158,20 @@ public final class NodeCommands {
   }
 
   static Leaf rm() {
-    return Leaf.of("[OPTIONS] NODE [NODE...]", "Remove nodes from the swarm.")
-        .flags(Flag.bool("force", 'f', "Remove a node although it is not down"))
+    return Leaf.of("[OPTIONS] NODE [NODE...]", "Remove nodes from the swarm. With --uninstall, name one machine as for 'node add': its replicas and volumes move to other nodes, and it is demoted, removed and rid of Skein. Repeat that command after an interruption.")
+        .flags(
+            Flag.bool("force", 'f', "Remove a node although it is not down; with --uninstall, do not ask"),
+            Flag.bool("uninstall", "Empty the machine, and uninstall Skein there over ssh"))
         .naming(Naming.NODES)
-        .examples("skein node rm node-3", "skein node rm --force node-3")
-        .calls(ForEachArgument.removing("/nodes"));
+        .examples("skein node rm node-3", "skein node rm --force node-3", "skein node rm --uninstall root@203.0.113.4")
+        .does(
+            (context, arguments) -> {
+              if (arguments.is("uninstall")) {
+                return NodeRemoval.run(context, arguments);
+              }
+              try (EngineClient client = context.client()) {
+                return ForEachArgument.removing("/nodes").run(context, arguments, client);
+              }
+            });
   }
 }

@@ -38,7 +38,7 @@ public final class SwarmCommands {
       Flag.string(
               "listen-addr", "node-addr", "Address to listen at (format: <ip|interface>[:port])")
           .byDefault(Defaults.LISTEN_ADDRESS);
-  private static final Flag POOL =
+  public static final Flag POOL =
       Flag.list(
           "default-addr-pool",
           "cidr",

@@ -9,6 +9,9 @@ socket=/run/skein/skein.sock
 group=skein-admin
 cache=/var/cache/skein-setup
 log=/var/log/skein-setup.log
+settings=/etc/skein/daemon.yaml
+# Holds the id of a node that its cluster may have removed already.
+leaving=$cache/leaving
 lock_seconds=600
 
 say() { printf 'skein> %s\n' "$*"; }
@@ -22,10 +25,10 @@ fail() {
 # The version of a package that is completely installed.
 installed() { dpkg-query -Wf '${Status} ${Version}\n' "$1" 2>/dev/null | sed -n 's/^[a-z]* ok installed //p'; }
 
-# listening PROTOCOL STATE: prints the ports of the sockets in that state, such as 22/tcp.
+# listening PROTOCOL STATE: prints the ports of the sockets in that state, such as 22/tcp, except systemd-resolved's stubs.
 listening() {
   cat "/proc/net/$1" "/proc/net/${1}6" 2>/dev/null | while read -r _ near _ state _; do
-    [ "$state" != "$2" ] || printf '%d/%s\n' "0x${near##*:}" "$1"
+    case $state:$near in "$2":3[56]00007F:0035) ;; "$2":*) printf '%d/%s\n' "0x${near##*:}" "$1" ;; esac
   done
 }
 
@@ -56,6 +59,7 @@ skein> hostname {{.Name}}
 skein> cluster {{with .Swarm.Cluster}}{{.Spec.Name}}{{end}}
 {{if and .Swarm.ControlAvailable .Swarm.Error}}skein> error it manages a cluster that does not answer now: {{.Swarm.Error}}{{end}}'
   if [ -S $socket ] && ! dpkg-query -S /usr/lib/skein/release >/dev/null 2>&1; then
+    say foreign yes
     problem 'it runs a Skein that is not from the Debian package: stop that, or join it by hand'
   elif ! { [ -S $socket ] && await_join && info "$format"; }; then
     [ ! -e /var/lib/skein/node.txt ] ||
@@ -69,15 +73,30 @@ resources() {
   memory=$(awk '/^MemTotal:/ { print int($2 / 1024) }' /proc/meminfo)
   # The kernel keeps a part.
   [ "$memory" -ge 430 ] || problem "it has $memory MiB of memory, and a node needs 512 MiB"
+}
+
+# Without its proxy, Docker has no socket for a published port. It writes them as 0.0.0.0:80-81->80-81/tcp.
+published() {
+  ask_docker ps --format '{{.Ports}}' | grep -oE '[0-9-]+->[0-9-]+/(tcp|udp)' |
+    awk -F'->|/' '{ last = split($1, ends, "-"); for (port = ends[1]; port <= ends[last]; port++) print port "/" $3 }'
+}
+
+# Refuses the ports that a node needs, and says which others have an owner.
+ports() {
   swarm=$(ask_docker info --format '{{.Swarm.LocalNodeState}}' | grep -xE 'active|pending|locked|error')
   say swarm "$swarm"
-  for port in $({ listening tcp 0A && listening udp 07; } | sort -u); do
-    case $port${swarm:+ of a swarm} in
-      2377/tcp\ * | 7946/tcp\ * | 4789/udp\ *) ;;
-      2377/* | 2378/tcp* | 7946/tcp | 4789/udp) problem "another program uses $port; 'ss -tulpn' names it there" ;;
-      80/tcp* | 443/tcp*) say warning "another program uses $port: stop it, or this node can't serve routes" ;;
+  used=
+  # From 32768 on, the kernel has chosen the port. Nobody publishes those of the clients of DHCP and NTP.
+  for port in $({ { listening tcp 0A && listening udp 07; } | awk -F/ '$1 < 32768' && published; } | sort -u | sort -n); do
+    case $port in
+      2377/tcp | 7946/tcp | 4789/udp) [ -n "$swarm" ] || problem "another program uses $port; 'ss -tulpn' names it there" ;;
+      2377/udp | 2378/tcp) problem "another program uses $port; 'ss -tulpn' names it there" ;;
+      7946/udp | 68/udp | 546/udp | 123/udp | 323/udp) ;;
+      *) used="$used $port" ;;
     esac
   done
+  say used "$used"
+  ! grep -qs '^reserved-port:' $settings || say reserves yes
 }
 
 # Says how to open the port PORT, and warns if the port of routes is closed.
@@ -146,8 +165,18 @@ receive() {
   [ "$is" = "skein_$1_$(dpkg --print-architecture)" ] || fail "the package is not what its file's name says: $is"
 }
 
+# reserve PORTS: an older Skein would not start with this setting.
+reserve() {
+  if ! SKEIN_NO_RESIDENT=1 skein daemon --help | grep -q -e --reserved-port; then
+    say warning "its Skein is too old to reserve ports, so it may take $1 while their programs restart"
+  elif ! grep -qs '^reserved-port:' $settings; then
+    printf '\nreserved-port: [%s]\n' "$1" >>$settings || fail "$settings could not be written"
+    : >$cache/restart
+  fi
+}
+
 start_daemon() {
-  # A daemon finds its programs when it starts.
+  # A daemon finds its programs and settings when it starts.
   [ ! -e $cache/restart ] || systemctl stop skein
   ! systemctl -q is-enabled containerd 2>/dev/null || systemctl start containerd
   systemctl start skein
@@ -164,6 +193,24 @@ admit() {
     fail "the user $1 could not be added to the group $group"
 }
 
+# Says what an uninstallation would meet.
+removal() {
+  say installed "$(installed skein)"
+  say leaving "$(cat $leaving 2>/dev/null)"
+  script=$(dpkg-query --control-path skein postrm 2>/dev/null)
+  [ -z "$script" ] || grep -q set_aside "$script" || say purge deletes
+}
+
+# Without the client, dpkg still finishes, and a second attempt waits for the first.
+take_turn() {
+  trap : HUP PIPE
+  export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
+  exec 9>>$log
+  flock -n 9 || { say step 'waiting for an earlier installation' && flock -w $((2 * lock_seconds)) 9; } ||
+    fail "an earlier installation still runs: see $log there"
+  mkdir -p $cache
+}
+
 # ---- What the client asks for
 
 # Runs as the user who has logged in.
@@ -172,6 +219,7 @@ do_login() {
   # shellcheck disable=SC2086 # The third word is the address at which ssh has arrived.
   set -- ${SSH_CONNECTION:-}
   say arrival "${3:-}"
+  say sshd "${4:-22}/tcp"
   if [ "$(id -u)" = 0 ]; then
     say sudo needless
   elif ! has sudo; then
@@ -201,7 +249,9 @@ do_facts() {
     say source "$(perl -MIO::Socket::INET -e '$s = IO::Socket::INET->new(Proto => "udp", PeerAddr => "192.0.2.1:9") and print $s->sockhost')"
     firewall
     resources
+    ports
     membership
+    removal
   else
     problem "it lacks apt or systemd, which Debian and Ubuntu have: install Skein there by hand, and run 'skein swarm join'"
   fi
@@ -215,15 +265,9 @@ do_probe() {
   perl -e "$program" "$@" || exit
 }
 
-# install VERSION USER: without a version, the machine is a node already and keeps its program.
+# install VERSION USER [PORTS]: without a version, the machine is a node already and keeps its program.
 do_install() {
-  # Without the client, dpkg still finishes, and a second attempt waits for the first.
-  trap : HUP PIPE
-  export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
-  exec 9>>$log
-  flock -n 9 || { say step 'waiting for an earlier installation' && flock -w $((2 * lock_seconds)) 9; } ||
-    fail "an earlier installation still runs: see $log there"
-  mkdir -p $cache
+  take_turn
   if [ -z "$1" ] || [ "$(installed skein)" = "$1" ]; then
     say wants nothing
     [ -z "$1" ] || dependencies 9>&-
@@ -239,11 +283,35 @@ do_install() {
       apt_failed 'the package could not be installed'
     rm -f $cache/restart
   fi
+  [ -z "${3:-}" ] || reserve "$3" 9>&-
   say step 'starting the daemon'
   start_daemon
   [ "$2" = root ] || admit "$2"
   rm -rf $cache
   say step installed
+}
+
+# Tells the daemon's last complaint.
+do_trouble() { say trouble "$(journalctl -u skein -o cat --since -10min -n 500 | grep -E '^[^ ]+ +(WARNING|SEVERE) ' | tail -n 1)"; }
+
+# An anonymous volume goes with the task whose file in users/ is not empty. The package's postrm does the same.
+do_hold() { find -L "$(info '{{.DockerRootDir}}')"/volumes/*/users -type f -exec truncate -s 0 {} + 2>/dev/null || true; }
+
+# leaving NODE_ID
+do_leaving() { mkdir -p $cache && echo "$1" >$leaving && sync $leaving || exit; }
+
+do_uninstall() {
+  take_turn
+  if [ -S $socket ] && [ "$(info '{{.Swarm.LocalNodeState}}' 9>&-)" != inactive ]; then
+    say step 'stopping its tasks, and leaving the cluster'
+    said=$(SKEIN_NO_RESIDENT=1 timeout 900 skein -H unix://$socket swarm leave --force 2>&1 9>&-) || fail "it could not leave: $said"
+  fi
+  say step 'removing the package'
+  # Unlike apt, dpkg removes no other package.
+  unlocked dpkg --purge skein 9>&- || apt_failed 'the package could not be removed'
+  sed -n 's/^skein: /skein> note /p' $cache/said
+  ! grep -q 'may still run' $cache/said || apt_failed 'the package is removed, but not all that it has started'
+  rm -rf $cache $log
 }
 
 # pack VERSION ARCHITECTURE: makes a package of the installed files, as an upgrade does for its way back. Needs no root.

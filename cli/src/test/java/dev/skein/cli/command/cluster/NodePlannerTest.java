@@ -147,6 +147,54 @@ class NodePlannerTest {
   }
 
   @Test
+  void anAddressOfTheProviderIsWarnedOfUnlessTheUserHasChosenIt() {
+    var machines =
+        List.of(
+            machine("a", "203.0.113.1", "10.0.0.1"),
+            machine("b", "203.0.113.2", "10.0.0.2", "chosen", "203.0.113.2"),
+            machine("c", "203.0.113.3", "203.0.113.3"));
+    var places = plan(machines, ClusterFacts.NONE, 5, NOTHING).places();
+    assertThat(places.stream().flatMap(place -> place.warnings(ClusterFacts.NONE).stream()))
+        .singleElement()
+        .asString()
+        .contains("203.0.113.1", "Reserve that address");
+  }
+
+  @Test
+  void aMemberOfASwarmIsToldOfTheImport() {
+    var member = machine("me@a", "203.0.113.1", "203.0.113.1", "swarm", "active");
+    assertThat(member.problem(List.of(), ClusterFacts.NONE))
+        .contains("Docker Swarm", "skein stack import --from ssh://me@a STACK");
+    assertThat(member.ownProblem()).isEmpty();
+  }
+
+  @Test
+  void portsAreReservedOnlyWithConsentAndNeverTwice() {
+    var machines =
+        List.of(
+            machine("a", "", "", "used", "22/tcp 80/tcp 443/tcp", "sshd", "22/tcp"),
+            machine("b", "", "", "used", "2222/tcp", "sshd", "2222/tcp"),
+            machine("c", "", "", "used", "5432/tcp", "reserves", "yes"));
+    assertThat(PortOffers.decide(machines, _ -> true).reserved())
+        .isEqualTo(Map.of("a", List.of("80/tcp", "443/tcp")));
+    var declined = PortOffers.decide(machines, _ -> false);
+    assertThat(declined.reserved()).isEmpty();
+    assertThat(declined.warnings()).hasSize(3).allMatch(text -> text.startsWith("a: "));
+    assertThat(declined.warnings().getFirst()).contains("reserved-port: [80/tcp, 443/tcp]");
+  }
+
+  @Test
+  void aNodesOwnReasonGoesBeforeWhatFollowsFromIt() {
+    var node = node(2, false);
+    node.getStatusBuilder().setState(NodeState.NODE_STATE_DOWN);
+    var cluster = cluster(node(1, true), node);
+    assertThat(cluster.hasFault(node.build())).isFalse();
+    node.getDescriptionBuilder().getTunnelBuilder().addUnreachedNodeIds("id1").setError("nft: no");
+    assertThat(cluster.awaited(node.build())).isEqualTo("encryption: nft: no");
+    assertThat(cluster.hasFault(node.build())).isTrue();
+  }
+
+  @Test
   void aMistypedAddressIsNotBlamedOnAFirewallAlone() {
     var mistyped = List.of(machine("a", "10.0.0.3", "10.0.0.3", "chosen", "10.0.0.33"));
     assertThat(plan(mistyped, ClusterFacts.NONE, 5, matching(".*")).problems())

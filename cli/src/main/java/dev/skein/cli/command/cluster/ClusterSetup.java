@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 /// no state of its own. After an interruption, a new survey finds what is left to do.
 final class ClusterSetup {
   /// The doctor's check that sends packets from a task's namespace.
-  private static final String TASK_CHECK = "TBD";
+  private static final String TASK_CHECK = "task traffic";
 
   private final CommandContext context;
   private final Map<Machine, MachineFacts> facts;

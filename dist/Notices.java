@@ -3,8 +3,8 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 
 /// Prints Skein's own jars, the licences of the bundled libraries, and the licence and notice files
-/// in their jars. Then prints the licences that the jars lack. It fails if a library's licence is in
-/// neither place, unless that is Apache's, which is Skein's own.
+/// in their jars. Then prints the licences that the jars lack. It fails if a library's licence is
+/// in neither place, unless that is Apache's, which is Skein's own.
 ///
 /// Usage: `Notices BILL_OF_MATERIALS JAR_DIRECTORY LICENCE_DIRECTORY`, with Gson on the class path.
 void main(String[] args) throws IOException {
@@ -77,7 +77,8 @@ boolean hasLicence(Path jar) throws IOException {
     return false;
   }
   try (var zip = new ZipFile(jar.toFile())) {
-    return zip.stream().anyMatch(entry -> entry.getName().matches("(.*/)?LICENSE[^/]*(?<!\\.class)"));
+    return zip.stream()
+        .anyMatch(entry -> entry.getName().matches("(.*/)?LICENSE[^/]*(?<!\\.class)"));
   }
 }
 

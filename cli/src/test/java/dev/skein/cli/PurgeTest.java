@@ -57,7 +57,10 @@ class PurgeTest {
 
   @Test
   void dataStaysOnItsOwnDisk() throws IOException {
-    assertThat(purge("put /mnt/skein-volumes/node-1/db/_data/a; mkdir .disks; ln -s /mnt/skein-volumes/node-1 .disks/1"))
+    assertThat(
+            purge(
+                "put /mnt/skein-volumes/node-1/db/_data/a; mkdir .disks; ln -s"
+                    + " /mnt/skein-volumes/node-1 .disks/1"))
         .contains("stay in /mnt/skein-volumes/node-1\n", "\n/mnt/skein-volumes/node-1/db/_data/a");
     assertThat(purge("mount -t tmpfs test $PWD; put $PWD/db/_data/a"))
         .matches("(?s).*in (/var/lib/skein/volumes/.kept-[-\\w]+),.*\n\\1/db/_data/a\\s*");

@@ -177,7 +177,9 @@ public final class ContextManagers {
       for (InetAddress dialed : InetAddress.getAllByName(settings.get("hostname"))) {
         if (!settings.hasProxy()
             && NumericAddress.parse(address).isPresent()
-            && all.values().stream().map(NumericAddress::parse).anyMatch(Optional.of(dialed)::equals)) {
+            && all.values().stream()
+                .map(NumericAddress::parse)
+                .anyMatch(Optional.of(dialed)::equals)) {
           int port = Integer.parseInt(settings.get("port"));
           return List.of(
               new DaemonAddress.Ssh(

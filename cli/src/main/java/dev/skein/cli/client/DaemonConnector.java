@@ -69,7 +69,8 @@ final class DaemonConnector {
     }
   }
 
-  /// Lets the next connection lead to another manager of the context. Returns false if none answers.
+  /// Lets the next connection lead to another manager of the context. Returns false if none
+  /// answers.
   boolean moveOn() {
     return managers != null && managers.moveOn(endpoint);
   }

@@ -62,7 +62,8 @@ public final class SshChannel implements Closeable {
   private void passErrorsOn() {
     try {
       ssh.getErrorStream()
-          .transferTo(messages.equals(Redirect.INHERIT) ? System.err : OutputStream.nullOutputStream());
+          .transferTo(
+              messages.equals(Redirect.INHERIT) ? System.err : OutputStream.nullOutputStream());
     } catch (IOException ended) {
       // The connection was closed.
     }

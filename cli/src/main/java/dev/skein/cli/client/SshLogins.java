@@ -74,8 +74,8 @@ final class SshLogins {
     this.environment = environment;
   }
 
-  /// Runs a command line of the other machine's shell. Returns when the user is logged in. `^C` does
-  /// not reach it, so that the command decides how its connections end.
+  /// Runs a command line of the other machine's shell. Returns when the user is logged in. `^C`
+  /// does not reach it, so that the command decides how its connections end.
   synchronized Session start(
       DaemonAddress.Ssh endpoint, String command, boolean mergesErrors, Redirect messages)
       throws IOException {

@@ -395,7 +395,8 @@ public final class CommandContext {
 
   /// The managers of the context; null unless it leads to a machine's own daemon over ssh.
   public @Nullable ContextManagers managers() {
-    ContextStore.Context stored = managers == null && tokensManager() == null ? storedContext() : null;
+    ContextStore.Context stored =
+        managers == null && tokensManager() == null ? storedContext() : null;
     if (stored != null
         && stored.endpoint() instanceof DaemonAddress.Ssh ssh
         && ssh.socket().isEmpty()) {

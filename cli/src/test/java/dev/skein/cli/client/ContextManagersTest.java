@@ -64,7 +64,16 @@ class ContextManagersTest {
   void anyFileIsReadAndWrittenBackAsUnderstood() {
     var random = new Random(68);
     var parts =
-        List.of("\nhost ", "\ncluster ", "\nlogin id ", "\nmanager ", "ssh://me@[::1]:2", "ssh://", "a", " ", "/");
+        List.of(
+            "\nhost ",
+            "\ncluster ",
+            "\nlogin id ",
+            "\nmanager ",
+            "ssh://me@[::1]:2",
+            "ssh://",
+            "a",
+            " ",
+            "/");
     var managers = 0;
     for (var i = 0; i < 3000; i++) {
       var text = new StringBuilder();

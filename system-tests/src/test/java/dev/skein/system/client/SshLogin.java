@@ -10,9 +10,9 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 
-/// A user whose `ssh` reaches Debian's sshd through a pipe, whatever the host's name except `down`. The other
-/// side has only `skein` and its link `docker` in its PATH, beside the system's programs. Needs
-/// root.
+/// A user whose `ssh` reaches Debian's sshd through a pipe, whatever the host's name except `down`.
+/// The other side has only `skein` and its link `docker` in its PATH, beside the system's programs.
+/// Needs root.
 public final class SshLogin {
   private final Path home;
 
@@ -60,19 +60,24 @@ public final class SshLogin {
     return Command.run(
         List.of("sh", "-c", "cd; " + line),
         Map.of(
-            "HOME", home.toString(),
-            "XDG_CONFIG_HOME", "",
-            "XDG_RUNTIME_DIR", home.toString(),
-            "SKEIN_HOST", "",
-            "SKEIN_NO_BUILD", "1",
+            "HOME",
+            home.toString(),
+            "XDG_CONFIG_HOME",
+            "",
+            "XDG_RUNTIME_DIR",
+            home.toString(),
+            "SKEIN_HOST",
+            "",
+            "SKEIN_NO_BUILD",
+            "1",
             "PATH",
-                "%s/bin:%s:%s"
-                    .formatted(home, Launcher.script().getParent(), System.getenv("PATH"))));
+            "%s/bin:%s:%s".formatted(home, Launcher.script().getParent(), System.getenv("PATH"))));
   }
 
   /// Ends the logins that commands have kept.
   public void logOut() throws IOException, InterruptedException {
-    run("for each in skein-ssh/* own; do [ ! -S $each ] || ssh -S $each -O exit any || true; done").ok();
+    run("for each in skein-ssh/* own; do [ ! -S $each ] || ssh -S $each -O exit any || true; done")
+        .ok();
   }
 
   /// How often the user has logged in.

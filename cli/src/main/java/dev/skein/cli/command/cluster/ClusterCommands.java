@@ -180,7 +180,8 @@ public final class ClusterCommands {
   private static int outcome(boolean works) throws FailureException {
     if (!works) {
       throw new FailureException(
-          "The machines are nodes now, but the packets of their tasks don't get through: see the failed checks above.");
+          "The machines are nodes now, but the packets of their tasks don't get through: see the"
+              + " failed checks above.");
     }
     return ExitCode.SUCCESS;
   }

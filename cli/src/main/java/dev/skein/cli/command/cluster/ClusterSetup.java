@@ -194,6 +194,7 @@ final class ClusterSetup {
   boolean examine(EngineClient client) {
     var hostnames = facts.values().stream().map(each -> each.text("hostname")).toList();
     return DoctorCommand.showFailures(context, client).stream()
-        .noneMatch(each -> each.getCheck().equals(TASK_CHECK) && hostnames.contains(each.getNode()));
+        .noneMatch(
+            each -> each.getCheck().equals(TASK_CHECK) && hostnames.contains(each.getNode()));
   }
 }

@@ -91,7 +91,8 @@ record MachineFacts(String name, Map<String, String> report) {
     if (text("architecture").isEmpty() || !text("foreign").isEmpty()) {
       return "its Skein is not from the Debian package: drain it, and remove it by hand";
     } else if (!text("purge").isEmpty()) {
-      return "its package is so old that its removal would delete the volumes: first run \"skein swarm upgrade\", or install the new package there";
+      return "its package is so old that its removal would delete the volumes: first run \"skein"
+                 + " swarm upgrade\", or install the new package there";
     } else if (text("state").isEmpty() && !text("installed").isEmpty()) {
       return "its daemon does not answer, so its data can't move; run there: systemctl start skein";
     }

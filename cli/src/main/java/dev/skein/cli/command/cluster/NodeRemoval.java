@@ -135,11 +135,14 @@ public final class NodeRemoval {
     plan.add("Remove the node " + ClusterFacts.hostname(node) + " from the cluster.");
     var successor = successor(client, node);
     var contextName = context.contextName();
-    successor.ifPresent(to -> plan.add("Let the context %s lead to %s.".formatted(contextName, to)));
+    successor.ifPresent(
+        to -> plan.add("Let the context %s lead to %s.".formatted(contextName, to)));
     confirm(false);
     if (successor.isPresent()) {
       var old = context.contexts().get(contextName);
-      context.contexts().put(new ContextStore.Context(contextName, old.description(), successor.get(), null));
+      context
+          .contexts()
+          .put(new ContextStore.Context(contextName, old.description(), successor.get(), null));
       context.useContext(contextName);
     }
     var _ = machine.run("hold");
@@ -223,13 +226,15 @@ public final class NodeRemoval {
 
   private void confirm(boolean removesContext) throws IOException {
     plan.add(
-        "Uninstall Skein, with its containers, images and logs. The data of the volumes that are still there is set aside on the machine. Other packages stay.");
+        "Uninstall Skein, with its containers, images and logs. The data of the volumes that are"
+            + " still there is set aside on the machine. Other packages stay.");
     if (removesContext) {
       plan.add("Remove the context " + context.contextName() + ".");
     }
     context.announce("The plan for " + machine.name() + ":" + indented(plan));
     if (!Confirmation.ask(context, arguments, "This takes Skein off that machine.")) {
-      throw new FailureException("Nothing was changed. To go on without the question, give --force.");
+      throw new FailureException(
+          "Nothing was changed. To go on without the question, give --force.");
     }
     progress.startBelow();
   }
@@ -242,7 +247,8 @@ public final class NodeRemoval {
     NodeSpecs.update(client, node.getId(), spec -> spec.setRole(NodeRole.NODE_ROLE_WORKER));
     var target = RequestTarget.of("/nodes", node.getId());
     var isWorker =
-        new Poller<>(context, LOOK_PAUSE.toNanos(), () -> client.get(target, Node.getDefaultInstance()))
+        new Poller<>(
+                context, LOOK_PAUSE.toNanos(), () -> client.get(target, Node.getDefaultInstance()))
             .within(DEMOTION_LIMIT.toNanos())
             .toleratingSilence(DEMOTION_LIMIT.toNanos(), client)
             .until(now -> !now.hasManagerStatus());

@@ -45,8 +45,8 @@ public final class PackageSetup {
     install(context, destination, null);
   }
 
-  /// Prepares a machine, so that a later `cluster create` downloads nothing. The checks are those of
-  /// that command, but Docker's Swarm may still hold its ports. A node keeps its program.
+  /// Prepares a machine, so that a later `cluster create` downloads nothing. The checks are those
+  /// of that command, but Docker's Swarm may still hold its ports. A node keeps its program.
   ///
   /// @param destination `[ssh://][USER@]HOST[:PORT]`
   /// @param packagePath as `--package`; null for the client's own package

@@ -158,12 +158,22 @@ public final class NodeCommands {
   }
 
   static Leaf rm() {
-    return Leaf.of("[OPTIONS] NODE [NODE...]", "Remove nodes from the swarm. With --uninstall, name one machine as for 'node add': its replicas and volumes move to other nodes, and it is demoted, removed and rid of Skein. Repeat that command after an interruption.")
+    return Leaf.of(
+            "[OPTIONS] NODE [NODE...]",
+            "Remove nodes from the swarm. With --uninstall, name one machine as for 'node add': its"
+                + " replicas and volumes move to other nodes, and it is demoted, removed and rid of"
+                + " Skein. Repeat that command after an interruption.")
         .flags(
-            Flag.bool("force", 'f', "Remove a node although it is not down; with --uninstall, do not ask"),
+            Flag.bool(
+                "force",
+                'f',
+                "Remove a node although it is not down; with --uninstall, do not ask"),
             Flag.bool("uninstall", "Empty the machine, and uninstall Skein there over ssh"))
         .naming(Naming.NODES)
-        .examples("skein node rm node-3", "skein node rm --force node-3", "skein node rm --uninstall root@203.0.113.4")
+        .examples(
+            "skein node rm node-3",
+            "skein node rm --force node-3",
+            "skein node rm --uninstall root@203.0.113.4")
         .does(
             (context, arguments) -> {
               if (arguments.is("uninstall")) {

@@ -38,7 +38,9 @@ class NodeRemovalTest {
     volumes.addVolumesBuilder().setName("moved").setRetired(RetiredVolume.getDefaultInstance());
     var load = Load.of(2, volumes.build(), Set.of("web"));
     assertThat(load.awaited()).isEqualTo("2 tasks, the volume db (moving to b)");
-    assertThat(load.staying()).map(ClusterVolume::getName).containsExactly("cache", "global", "unused");
+    assertThat(load.staying())
+        .map(ClusterVolume::getName)
+        .containsExactly("cache", "global", "unused");
     assertThat(Load.of(0, volumes.removeVolumes(0).build(), Set.of("web")).awaited()).isEmpty();
     assertThat(Load.of(0, volumes.addWarnings("a is silent").build(), Set.of("web")).awaited())
         .isEqualTo("its list of volumes");

@@ -1,9 +1,9 @@
 package dev.skein.cli.client;
 
-import com.google.gson.JsonElement;
-import com.google.gson.JsonObject;
-import dev.skein.cli.format.Json;
 import dev.skein.common.net.NumericAddress;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.SystemInfo;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -106,10 +106,15 @@ public final class ContextManagers {
   private static boolean manages(DaemonAddress.Ssh machine, String cluster) {
     try (EngineClient client = new EngineClient(machine, null, ANSWER_SECONDS)) {
       SshChannel.logInSoon(machine);
-      return cluster.equals(Json.text(client.object("/info"), "Swarm.Cluster.ID"));
+      return cluster.equals(clusterId(client));
     } catch (IOException down) {
       return false;
     }
+  }
+
+  /// Only a manager tells it.
+  private static String clusterId(EngineClient client) throws IOException {
+    return client.get("/swarm", Cluster.getDefaultInstance()).getId();
   }
 
   /// Asks the context's host for the managers, unless that was done lately. It never fails.
@@ -142,22 +147,19 @@ public final class ContextManagers {
   /// @param reached how the user has reached further nodes, by their ids
   public synchronized void learn(EngineClient client, Map<String, DaemonAddress.Ssh> reached)
       throws IOException {
-    JsonObject info = client.object("/info");
-    String cluster = Json.text(info, "Swarm.Cluster.ID");
-    if (cluster.isEmpty()) {
-      return;
-    }
+    String cluster = clusterId(client);
     KnownManagers known = store.managers(name);
     Map<String, DaemonAddress.Ssh> logins =
         new TreeMap<>(cluster.equals(known.cluster()) ? known.logins() : Map.of());
     logins.putAll(reached);
-    String asked = Json.text(info, "Swarm.NodeID");
+    String asked = client.get("/info", SystemInfo.getDefaultInstance()).getSwarm().getNodeId();
     if (client.endpoint() instanceof DaemonAddress.Ssh ssh) {
       logins.put(asked, ssh);
     }
     Map<String, String> addresses = new LinkedHashMap<>();
-    for (JsonElement node : client.list(RequestTarget.of("/nodes").filter("role", "manager"))) {
-      addresses.put(Json.text(node, "ID"), Json.text(node, "Status.Addr"));
+    String managers = RequestTarget.of("/nodes").filter("role", "manager");
+    for (Node node : client.list(managers, Node.getDefaultInstance())) {
+      addresses.put(node.getId(), node.getStatus().getAddr());
     }
     List<DaemonAddress.Ssh> others = new ArrayList<>();
     for (Map.Entry<String, String> each : addresses.entrySet()) {

@@ -10,7 +10,6 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.cluster.ScriptRun.Listener;
 import dev.skein.cli.format.HumanUnits;
-import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Confirmation;
@@ -22,6 +21,7 @@ import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.SystemInfo;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -208,7 +208,7 @@ public final class NodeRemoval {
 
   /// Returns the manager to which the context must turn; empty if its host stays a manager.
   private Optional<DaemonAddress.Ssh> successor(EngineClient client, Node node) throws IOException {
-    if (!Json.text(client.object("/info"), "Swarm.NodeID").equals(node.getId())) {
+    if (!client.get("/info", SystemInfo.getDefaultInstance()).getSwarm().getNodeId().equals(node.getId())) {
       return Optional.empty();
     }
     var managers = context.managers();

@@ -57,12 +57,7 @@ final class DaemonConnector {
         endpoint = managers.current();
         managers.logIn();
       }
-      HttpConnection opened =
-          HttpConnection.open(endpoint, tls, login == null ? null : login.token());
-      if (managers != null) {
-        managers.learnIfDue();
-      }
-      return opened;
+      return HttpConnection.open(endpoint, tls, login == null ? null : login.token());
     } catch (IOException e) {
       throw new UnreachableException(
           "Cannot connect to the Skein daemon at " + endpoint + ". " + advice(e), e);
@@ -73,6 +68,13 @@ final class DaemonConnector {
   /// answers.
   boolean moveOn() {
     return managers != null && managers.moveOn(endpoint);
+  }
+
+  /// Notes that the daemon has answered, so that it can be asked for the other managers too.
+  void answered() {
+    if (managers != null) {
+      managers.learnIfDue();
+    }
   }
 
   /// Throws if another manager stands in for the context's host.

@@ -438,6 +438,8 @@ public final class EngineClient implements Closeable, TypedClient {
       if (!response.keepAlive()) {
         close();
       }
+      answered.countDown();
+      connector.answered();
       return answer;
     } catch (Json.SyntaxException e) {
       close();

@@ -119,9 +119,17 @@ final class ClusterSetup {
               spec.putLabels(NodeLabels.WITNESS, "true")
                   .setAvailability(NodeAvailability.NODE_AVAILABILITY_DRAIN));
     }
-    var working = readiness.await(client);
-    teachContext(client, working);
-    conclude(working);
+    ClusterFacts working;
+    try {
+      working = readiness.await(client);
+      teachContext(client, working);
+    } finally {
+      // A repeated command would find these machines joined, and have no warnings for them.
+      warn(cluster);
+    }
+    var nodes = HumanUnits.count(working.nodes().size(), "node");
+    var managers = HumanUnits.count(working.managers().size(), "manager");
+    context.announce("The cluster has " + nodes + ", with " + managers + ".");
   }
 
   /// The token travels only in the bodies of requests.
@@ -152,7 +160,7 @@ final class ClusterSetup {
     }
   }
 
-  private void conclude(ClusterFacts cluster) {
+  private void warn(ClusterFacts cluster) {
     if (!cluster.encrypts()) {
       context.warn(
           "without \"skein swarm update --encrypt\", nodes need more ports than were tested");
@@ -165,9 +173,6 @@ final class ClusterSetup {
     }
     warnings.forEach(context::warn);
     context.err().flush();
-    var nodes = HumanUnits.count(cluster.nodes().size(), "node");
-    var managers = HumanUnits.count(cluster.managers().size(), "manager");
-    context.announce("The cluster has " + nodes + ", with " + managers + ".");
   }
 
   /// Lets the context try the managers at the addresses that the user has given.

@@ -92,7 +92,7 @@ record MachineFacts(String name, Map<String, String> report) {
       return "its Skein is not from the Debian package: drain it, and remove it by hand";
     } else if (!text("purge").isEmpty()) {
       return "its package is so old that its removal would delete the volumes: first run \"skein"
-                 + " swarm upgrade\", or install the new package there";
+          + " swarm upgrade\", or install the new package there";
     } else if (text("state").isEmpty() && !text("installed").isEmpty()) {
       return "its daemon does not answer, so its data can't move; run there: systemctl start skein";
     }

@@ -82,6 +82,8 @@ public final class NodeRemoval {
     } finally {
       notes.forEach(note -> context.printOneLine(machine.name() + ": " + note));
     }
+    context.out().flush();
+    var _ = machine.run("tidy");
     if (removesContext) {
       context.contexts().remove(context.contextName());
     }
@@ -208,7 +210,11 @@ public final class NodeRemoval {
 
   /// Returns the manager to which the context must turn; empty if its host stays a manager.
   private Optional<DaemonAddress.Ssh> successor(EngineClient client, Node node) throws IOException {
-    if (!client.get("/info", SystemInfo.getDefaultInstance()).getSwarm().getNodeId().equals(node.getId())) {
+    if (!client
+        .get("/info", SystemInfo.getDefaultInstance())
+        .getSwarm()
+        .getNodeId()
+        .equals(node.getId())) {
       return Optional.empty();
     }
     var managers = context.managers();

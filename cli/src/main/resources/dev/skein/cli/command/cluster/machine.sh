@@ -309,10 +309,13 @@ do_uninstall() {
   say step 'removing the package'
   # Unlike apt, dpkg removes no other package.
   unlocked dpkg --purge skein 9>&- || apt_failed 'the package could not be removed'
-  sed -n 's/^skein: /skein> note /p' $cache/said
+  sed -n 's/^skein: /skein> note /p' $cache/said >>$cache/notes
+  cat $cache/notes
   ! grep -q 'may still run' $cache/said || apt_failed 'the package is removed, but not all that it has started'
-  rm -rf $cache $log
 }
+
+# A step of its own, so that a client that has missed the notes gets them at its next attempt.
+do_tidy() { rm -rf $cache $log; }
 
 # pack VERSION ARCHITECTURE: makes a package of the installed files, as an upgrade does for its way back. Needs no root.
 do_pack() {

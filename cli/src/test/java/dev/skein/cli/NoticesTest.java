@@ -21,13 +21,14 @@ class NoticesTest {
         """
         {"components": [{"group": "org.example", "name": "%s", "version": "1", "purl": "pkg:a",
           "licenses": [{"license": {"id": "BSD-3-Clause"}}]}]}
-        """;
+        """
+            .formatted(name);
     return Programs.output(
         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
         "-cp",
         System.getProperty("java.class.path"),
         LauncherTest.REPOSITORY.resolve("dist/Notices.java").toString(),
-        Files.writeString(directory.resolve("bill"), bill.formatted(name)).toString(),
+        Files.writeString(directory.resolve("bill"), bill).toString(),
         Files.createDirectories(directory.resolve("lib")).toString(),
         LauncherTest.REPOSITORY.resolve("dist/licences").toString());
   }

@@ -2,6 +2,8 @@ package dev.skein.cli.client;
 
 import java.io.BufferedInputStream;
 import java.io.Closeable;
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
 import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -26,6 +28,8 @@ public final class SshChannel implements Closeable {
 
   /// The connections on which the daemon may still be sending.
   private static final Set<SshChannel> BUSY = ConcurrentHashMap.newKeySet();
+
+  private static final OutputStream ERRORS = new FileOutputStream(FileDescriptor.err);
 
   private static final int END_MILLIS = 2000;
 
@@ -62,8 +66,7 @@ public final class SshChannel implements Closeable {
   private void passErrorsOn() {
     try {
       ssh.getErrorStream()
-          .transferTo(
-              messages.equals(Redirect.INHERIT) ? System.err : OutputStream.nullOutputStream());
+          .transferTo(messages.equals(Redirect.INHERIT) ? ERRORS : OutputStream.nullOutputStream());
     } catch (IOException ended) {
       // The connection was closed.
     }

@@ -66,6 +66,8 @@ public final class BareLaptop implements AutoCloseable {
 
   @Override
   public void close() {
+    // This ends the logins that commands have kept.
+    sshd.descendants().forEach(ProcessHandle::destroy);
     sshd.destroy();
     sshd.onExit().join();
   }

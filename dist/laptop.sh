@@ -36,7 +36,8 @@ CONFIG
   # ssh ignores HOME.
   printf '#!/bin/sh\nexec %s -F %s "$@"\n' "$(command -v ssh)" "$PWD/config" >bin/ssh
   chmod +x bin/ssh
-  export HOME="$PWD" PATH="$PWD/bin:$PWD/skein/bin:$PATH"
+  mkdir -m 700 "$work/run"
+  export HOME="$PWD" XDG_RUNTIME_DIR="$work/run" PATH="$PWD/bin:$PWD/skein/bin:$PATH"
   unset SKEIN_HOST SKEIN_CONTEXT XDG_CONFIG_HOME SSH_AUTH_SOCK
 }
 

@@ -40,13 +40,24 @@ private() {
   mount -t tmpfs test /run
   mkdir "$work/shared"
   machines=
-  trap '[ $? = 0 ] || save_logs; rm -f "$work/loading"; for each in $machines; do halt "$each"; done; wait; cd /; umount -R "$work"; rmdir "$work"' EXIT
+  trap '[ $? = 0 ] || save_logs; clean_up' EXIT
   trap 'exit 1' HUP INT TERM
   # The daemons set up networks in their own namespaces. Containers need cgroups, which a machine may write only in version 2.
   export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
   cgroups=/sys/fs/cgroup
   [ ! -d $cgroups/unified ] || mount --bind $cgroups/unified $cgroups
   [ ! -d $cgroups/systemd ] || cgroups=$cgroups/systemd
+}
+
+clean_up() {
+  rm -f "$work/loading"
+  # The client keeps its logins between commands.
+  for each in "$work"/run/skein-ssh/*; do [ ! -S "$each" ] || ssh -S "$each" -O exit any 2>/dev/null || true; done
+  for each in $machines; do halt "$each"; done
+  wait
+  cd /
+  umount -Rl "$work"
+  rmdir "$work"
 }
 
 # The machines' disks are in memory, and go when the test ends.

@@ -125,8 +125,12 @@ echo 'volumes: {db: {}}' >>own/compose.yaml
 refused skein stack deploy --strict --pull never -c own/compose.yaml shop
 says 'volume shop_db starts empty' 'skein stack import'
 
-step 'in place: the Compose project, under writes'
+step 'in place: the Compose project, under writes, with a port that the node has reserved for it'
+on 5 'echo "reserved-port: [5433, 8090/tcp]" >>/etc/skein/daemon.yaml; systemctl restart skein'
+await sh -c 'skein node inspect n5 | grep -q 5433'
 works skein stack import --force --with-secrets --from $old shop
+says 'will no longer reserve 5433/tcp' 'Skein opens the firewall of'
+on 5 'grep -qxF "reserved-port: [5433/udp, 8090/tcp]" /etc/skein/daemon.yaml' || fail 'other reservations have changed'
 last=$(on 5 'tail -n 1 /srv/shop/log/acknowledged')
 found=$(skein exec shop_db psql -Atc "select count(*) from orders where id <= $last")
 [ "$found" = "$last" ] || fail "the cluster has $found of $last rows"
@@ -140,7 +144,8 @@ says 'was imported from n5 already'
 
 step "the project's own file finds the imported data"
 cp "$work"/n5/srv/shop/compose.yaml "$work"/n5/srv/shop/write.sh "$work"/n5/srv/shop/token own
-sed -i "s/postgres:17/$(grep -om1 'postgres:17-[0-9a-f]*' shop-imported/compose.yaml)/" own/compose.yaml
+image=$(grep -om1 'postgres:17-[0-9a-f]*' shop-imported/compose.yaml)
+sed -i "s/postgres:17/$image/" own/compose.yaml
 works env NOTE=new skein stack deploy --strict -c own/compose.yaml shop
 skein exec shop_writer grep -qx "$last" /log/acknowledged || fail 'the own file has lost the relative bind'
 
@@ -151,11 +156,35 @@ await database
 on 5 'ufw route deny 5433' >/dev/null
 await closed
 on 5 'ufw route delete deny 5433' >/dev/null
+await database
+on 5 'iptables -I DOCKER-USER -i eth0 -p tcp --dport 5432 -j DROP'
+await closed
+on 5 'iptables -D DOCKER-USER -i eth0 -p tcp --dport 5432 -j DROP'
+await database
+
+step 'the doctor names the rule that stops tasks'
+on 5 'iptables -I DOCKER-USER -j DROP'
+refused skein doctor
+says DOCKER-USER
+on 5 'iptables -D DOCKER-USER -j DROP'
+
+step "sshd and Docker's site keep their ports through a restart"
+works skein service create --detach --name greedy --publish 22:80 --publish 8090:80 --stop-signal SIGKILL \
+  --mount type=bind,source=/var/run/docker.sock,target=/sock "$image" httpd -f
+says reserve "Docker's socket"
+await sh -c 'skein service ps greedy | grep -q Running'
+on 5 'systemctl stop ssh; docker stop bystander; systemctl restart skein; timeout 60 sh -c "until skein service ps greedy | grep -q Running; do sleep 1; done"
+  skein doctor || true; systemctl start ssh; docker start bystander' >/dev/null || fail 'Skein has taken a port'
+await page 5:8090/passwd
+ssh -oControlPath=none root@10.213.0.5 true || fail 'nobody can log in'
+works skein service rm greedy
 
 step 'Skein leaves, and the sources start again'
 refused on 5 'sh /var/lib/skein-import/blog/back'
 says 'Skein still has the ports of the swarm'
 works skein node rm --uninstall --force root@10.213.0.5
+says 'set aside'
+on 5 'test -s /var/lib/skein-volumes-*/shop_db/_data/PG_VERSION' || fail 'the database was not set aside'
 on 5 '! command -v skein && ! nft list ruleset | grep -i skein && ! ip -br link | grep ^sk' || fail 'Skein has left something behind'
 page 5:8090/passwd >/dev/null || fail "Docker's other container has suffered"
 works on 5 'for each in shop blog wiki; do sh /var/lib/skein-import/$each/back; done'

@@ -154,7 +154,8 @@ await skein -H ssh://me@192.168.7.4 info
 
 step 'the context goes to another manager while its own is down'
 halt 1
-works skein context ls
-says third
-works skein context update prod --host ssh://third
 await skein service ls
+works skein service ls
+says 'so this command uses'
+refused skein volume create x
+says 'no other manager stands in'

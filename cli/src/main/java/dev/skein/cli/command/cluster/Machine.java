@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.StringJoiner;
+import java.util.concurrent.ConcurrentHashMap;
 
 /// A machine that the user's ssh reaches, and that runs `machine.sh`. One thread at a time uses it.
 final class Machine {
@@ -28,6 +29,9 @@ final class Machine {
   private static final int ANSWER_SECONDS = 300;
 
   private static final int PASSWORD_ATTEMPTS = 3;
+
+  /// A command that runs others asks for each machine's password once.
+  private static final Map<DaemonAddress.Ssh, String> PASSWORDS = new ConcurrentHashMap<>();
 
   private final DaemonAddress.Ssh address;
   private final Map<String, String> login = new HashMap<>();
@@ -77,7 +81,9 @@ final class Machine {
     switch (login.getOrDefault("sudo", "")) {
       case "free" -> sudo = "sudo -n ";
       case "password" -> {
-        password = findPassword(context, previous.password);
+        var known = PASSWORDS.get(address);
+        password = known != null ? known : findPassword(context, previous.password);
+        PASSWORDS.put(address, password);
         sudo = "sudo -kS -p '' ";
       }
       default -> {}

@@ -5,12 +5,12 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.alert.AlertCommands;
 import dev.skein.cli.command.swarm.SwarmCommands;
 import dev.skein.cli.command.volume.VolumeCommands;
-import dev.skein.cli.framework.ArgumentParser;
 import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.FailureMessages;
+import dev.skein.cli.framework.Subcommand;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.common.file.TextFile;
 import dev.skein.common.time.RealTime;
@@ -284,17 +284,7 @@ public final class ProductionOffers {
 
   /// Runs the command at `path` below a group.
   private void run(Command command, String path, List<String> words) throws IOException {
-    for (var name : path.split(" ", -1)) {
-      var entries = ((Command.Group) command).entries().stream();
-      command =
-          entries.filter(it -> it.name().equals(name)).findAny().orElseThrow().command().get();
-    }
-    var leaf = (Command.Leaf) command;
-    var arguments = new ArgumentParser(leaf.flags(), true).parse(words, leaf.argumentsMin());
-    var code = leaf.action().run(context, arguments);
-    arguments.printWarnings(context);
-    flush();
-    if (code != ExitCode.SUCCESS) {
+    if (Subcommand.run(context, command, path, words) != ExitCode.SUCCESS) {
       throw new FailureException("That did not work. Try again, or skip it.");
     }
   }

@@ -28,6 +28,7 @@ import dev.skein.proto.v1.StoredImageList;
 import dev.skein.proto.v1.Task;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -92,7 +93,14 @@ record ClusterSteps(
   void found() throws IOException {
     context.announce("Creating the cluster " + plan.cluster());
     var machine = node.address().toString();
-    quietly(ClusterCommands.group(), "create", List.of(plan.cluster(), machine));
+    try (var dropped = new PrintStream(OutputStream.nullOutputStream(), false, UTF_8)) {
+      var words = List.of(plan.cluster(), machine);
+      if (Subcommand.run(
+              context.unattended(dropped, context.err()), ClusterCommands.group(), "create", words)
+          != ExitCode.SUCCESS) {
+        throw new FailureException("the cluster could not be created");
+      }
+    }
     context.connectTo(null, null, null, null);
     context.useContext(plan.cluster());
     node.refresh();

@@ -2,6 +2,7 @@ package dev.skein.cli.command.stackimport;
 
 import static dev.skein.cli.compose.convert.ConvertedStack.STACK_LABEL;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
@@ -39,6 +40,9 @@ final class SourceSurvey implements DataLayout.Machines {
 
   /// What prevents the import.
   final Set<String> refusals = new LinkedHashSet<>();
+
+  /// The ports that the source publishes on the node's own machine, such as `80/tcp`.
+  final Set<String> published = new TreeSet<>();
 
   private final ImportHosts hosts;
   private final ImportHost source;
@@ -233,6 +237,9 @@ final class SourceSurvey implements DataLayout.Machines {
         for (var container : docker.list("/containers/json")) {
           if (own.contains(Json.text(container, "Id"))) {
             noteOwnFiles(docker, container, givenFiles);
+            for (var port : isNode(key) ? Json.array(container, "Ports") : new JsonArray()) {
+              published.add(Json.number(port, "PublicPort", 0) + "/" + Json.text(port, "Type"));
+            }
           } else if (!plan.names().contains(label(container, "Labels", STACK_LABEL))) {
             plan.copies().stream()
                 .filter(copy -> copy.host().equals(key))

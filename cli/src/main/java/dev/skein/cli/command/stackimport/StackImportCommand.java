@@ -148,6 +148,17 @@ public final class StackImportCommand {
     var node = node(source);
     var survey = new SourceSurvey(hosts, source, node);
     var plan = checked(survey, survey.plan(names, cluster), node);
+    var ports = new PortHandOver(node, List.of());
+    if (cluster.isEmpty()) {
+      try (var client = context.client()) {
+        ports = PortHandOver.of(node, survey.published, client);
+      }
+    }
+    if (!ports.ports().isEmpty()) {
+      survey.notes.add(
+          "%s will no longer reserve %s, which restarts its daemon but no task"
+              .formatted(node.name(), String.join(", ", ports.ports())));
+    }
     PlanPrinter.print(context, hosts, plan, source, survey.notes);
     if (!survey.refusals.isEmpty()) {
       survey.refusals.forEach(refusal -> context.printError("Error: " + refusal));
@@ -168,6 +179,7 @@ public final class StackImportCommand {
     }
     var run =
         new ImportRun(new ClusterSteps(context, stacks, hosts, node, withSecrets(plan)), source);
+    ports.carryOut(context);
     run.prepare();
     var again = new SourceSurvey(hosts, source, node);
     if (!plan.fits(again.plan(names, cluster)) || !again.refusals.isEmpty()) {

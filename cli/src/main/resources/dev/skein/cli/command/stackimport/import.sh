@@ -220,6 +220,14 @@ do_place() {
   sync -f "$2"
 }
 
+# unreserve PORT/PROTOCOL...: edits the list that the set-up has written. A bare number keeps its other protocol.
+do_unreserve() {
+  must /etc/skein/daemon.yaml perl -i -pe 'BEGIN { %gone = map { $_ => 1 } splice @ARGV, 1 }
+    s{^(reserved-port:\s*\[)([^]]*)}{$start = $1; @all = $2 =~ /[^\s,"\x27]+/g;
+      $start . join ", ", grep !$gone{$_}, map { $gone{"$_/tcp"} || $gone{"$_/udp"} ? ("$_/tcp", "$_/udp") : $_ } @all}e' /etc/skein/daemon.yaml "$@"
+  must 'the daemon could not be restarted' systemctl restart skein
+}
+
 # load IMAGE_ID NAME: from this machine's Docker.
 do_load() {
   loaded=$({ docker save "$1" | skein image load --quiet; } 2>&1) || fail "the image $2 could not be copied: $(echo "$loaded" | tail -n 1)"

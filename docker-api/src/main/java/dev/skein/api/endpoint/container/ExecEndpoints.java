@@ -132,7 +132,8 @@ public final class ExecEndpoints {
     var run = run(copy.getTask(), streams.build()).setCopy(copy).build();
     // The way through the leader would encrypt and decrypt each byte on this very node.
     var isHere = ADMIN.isGranted() && copy.getNode().equals(node.info().getNodeId());
-    var stub = ExecGrpc.newBlockingV2Stub(isHere ? node.requireLocal() : leader);
+    var local = isHere ? node.local() : null;
+    var stub = ExecGrpc.newBlockingV2Stub(local == null ? leader : local);
     var id = created(new ExecStream(stub, run, true, true)).getId();
     return CreatedCopy.newBuilder().setId(id).setNodeName(copy.getNodeName()).build();
   }

@@ -65,6 +65,10 @@ class ClientPathTest {
       UnknownOutcomeException VersionCommand VmFlags VmOptionTypes VolumeCommands
       """;
 
+  /// These read Docker's daemon, whose answers have fields that no message describes.
+  private static final String DOCKERS_READERS =
+      "ComposeContainers ContainerKeysReader DataLayout SourceStack SourceSurvey SwarmServices";
+
   private static JavaClasses client() {
     // By path, because the tests of these packages may use whatever they like.
     JavaClasses all = new ClassFileImporter().importPath(Path.of(location(Main.class)));
@@ -119,7 +123,10 @@ class ClientPathTest {
     }
     assertThat(users)
         .containsExactlyInAnyOrderElementsOf(
-            PATH_USERS.lines().flatMap(line -> Stream.of(line.split(" "))).toList());
+            (PATH_USERS + DOCKERS_READERS)
+                .lines()
+                .flatMap(line -> Stream.of(line.split(" ")))
+                .toList());
   }
 
   @Test

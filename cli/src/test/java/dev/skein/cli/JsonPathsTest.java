@@ -41,9 +41,20 @@ class JsonPathsTest {
           "RegistryLoginStore auths",
           "RegistryLoginStore credHelpers",
           "RegistryLoginStore credsStore",
+          // The Compose file that an import writes. "s" ends a kind's plural.
+          "DataLayout target",
+          "DataLayout volumes",
+          "SourceSurvey services",
+          "SwarmServices constraints",
+          "SwarmServices deploy",
+          "SwarmServices deploy.placement",
+          "SwarmServices external",
+          "SwarmServices s",
+          "SwarmServices volumes",
           // A field of Docker that the daemon refuses unless it has its default.
           "ServiceSpecEdit Isolation",
-          // Only Docker's daemon sends it.
+          // Only Docker's daemon sends them.
+          "SourceSurvey SecurityOptions",
           "VersionCommand Server.GitCommit",
           // The client describes itself.
           "VersionCommand Client",

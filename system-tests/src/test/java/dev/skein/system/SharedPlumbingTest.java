@@ -30,7 +30,7 @@ class SharedPlumbingTest {
       """
       BuilderProgram CommandWorkspace Conntrack DiskSnapshot FileSystemFreeze ImportWorkspace LabExercises
       LocalVolumeCopy PrivateMount ProbeProcess ProcessExec QemuImg ResticProcess RsyncReceiver
-      RsyncSender SshChannel
+      RsyncSender ScriptRun SshCommands
       """;
 
   /// These classes sync a channel through which they write or verify a file.

@@ -10,7 +10,6 @@ import dev.skein.cli.command.image.ImageTransfers;
 import dev.skein.cli.command.stackimport.ImportPlan.Place;
 import dev.skein.cli.command.swarm.SwarmCommands;
 import dev.skein.cli.compose.convert.ConvertedStack;
-import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
@@ -127,7 +126,9 @@ record ClusterSteps(
           body.addProperty("Data", each.data());
         }
         if (plan.names().contains(each.stack())) {
-          Json.make(body, "Labels").addProperty(ConvertedStack.STACK_LABEL, each.stack());
+          var labels = new JsonObject();
+          labels.addProperty(ConvertedStack.STACK_LABEL, each.stack());
+          body.add("Labels", labels);
         }
         var _ = client.post("/" + each.kind() + "s/create", body);
       }

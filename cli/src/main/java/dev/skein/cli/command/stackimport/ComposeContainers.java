@@ -35,11 +35,14 @@ final class ComposeContainers {
   private final String hostKey;
   private final EngineClient docker;
   private final SourceStack stack;
+  private final List<String> imported;
 
   /// By service, and then by number.
   private final Map<String, List<JsonObject>> containers = new TreeMap<>();
 
-  private ComposeContainers(ImportHost host, EngineClient docker, String name) {
+  private ComposeContainers(
+      ImportHost host, EngineClient docker, String name, List<String> imported) {
+    this.imported = imported;
     this.host = host;
     this.docker = docker;
     hostKey = host.address().toString();
@@ -47,9 +50,11 @@ final class ComposeContainers {
   }
 
   /// Returns null if Docker has no such project.
-  static @Nullable SourceStack read(ImportHost host, EngineClient docker, String name)
-      throws IOException {
-    var reader = new ComposeContainers(host, docker, name);
+  ///
+  /// @param imported all projects that move together
+  static @Nullable SourceStack read(
+      ImportHost host, EngineClient docker, String name, List<String> imported) throws IOException {
+    var reader = new ComposeContainers(host, docker, name, imported);
     var target =
         RequestTarget.of("/containers/json").with("all", 1).filter("label", PROJECT + "=" + name);
     for (var listed : docker.list(target)) {
@@ -256,13 +261,12 @@ final class ComposeContainers {
       stack.entry("networks", key).put("internal", isInternal);
     }
     var others = new TreeSet<String>();
-    Json.object(network, "Containers")
-        .asMap()
-        .values()
-        .forEach(it -> others.add(Json.text(it, "Name")));
-    containers
-        .values()
-        .forEach(all -> all.forEach(it -> others.remove(Json.text(it, "Name").substring(1))));
+    for (var other : docker.list(RequestTarget.of("/containers/json").filter("network", name))) {
+      var project = Json.object(other, "Labels").get(PROJECT);
+      if (project == null || !imported.contains(project.getAsString())) {
+        Json.texts(other, "Names").forEach(it -> others.add(it.substring(1)));
+      }
+    }
     if (!others.isEmpty()) {
       stack.notes.add(
           "the containers %s stay in Docker's network %s, where they no longer reach the project"
@@ -282,7 +286,7 @@ final class ComposeContainers {
         mounts.stream().anyMatch(it -> SECRETS.startsWith(Json.text(it, "Destination") + "/"));
     if (runs(container) && !isMounted) {
       for (var name : host.ask("secrets", pid).getOrDefault("names", "").split("/", -1)) {
-        origins.put(name, new Order(hostKey, "read", "/proc/" + pid + "/root", SECRETS + name));
+        origins.put(name, new Order(hostKey, "read", pid, SECRETS + name));
       }
       origins.remove("");
     }
@@ -291,7 +295,7 @@ final class ComposeContainers {
       var source = Json.text(mount, "Source");
       if (target.matches(SECRETS + "[^/]+") && "file".equals(host.describe(source).get("kind"))) {
         origins.put(
-            String.valueOf(Path.of(target).getFileName()), new Order(hostKey, "read", "/", source));
+            String.valueOf(Path.of(target).getFileName()), new Order(hostKey, "read", "1", source));
       }
     }
     var paths = new HashSet<String>();

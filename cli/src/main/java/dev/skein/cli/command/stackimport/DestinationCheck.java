@@ -6,15 +6,15 @@ import dev.skein.cli.command.stackimport.ImportPlan.Creation;
 import dev.skein.cli.command.stackimport.ImportPlan.Place;
 import dev.skein.cli.compose.convert.ConvertedStack;
 import dev.skein.cli.format.HumanUnits;
-import dev.skein.cli.format.Json;
 import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.ClusterVolumeList;
+import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.NetworkView;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
@@ -107,10 +107,18 @@ record DestinationCheck(
   }
 
   static boolean exists(Creation object, EngineClient client) throws IOException {
-    var path = object.kind().equals("network") ? "Name" : "Spec.Name";
-    var names = new HashSet<String>();
-    client.each("/" + object.kind() + "s", it -> names.add(Json.text(it, path)));
-    return names.contains(object.name());
+    var target = "/" + object.kind() + "s";
+    // A secret is listed as a config without data.
+    var names =
+        switch (object.kind()) {
+          case "secret", "config" ->
+              client.list(target, Config.getDefaultInstance()).stream()
+                  .map(it -> it.getSpec().getName());
+          default ->
+              client.list(target, NetworkView.getDefaultInstance()).stream()
+                  .map(NetworkView::getName);
+        };
+    return names.anyMatch(object.name()::equals);
   }
 
   /// Checks that the copies fit, and replace nobody's files.

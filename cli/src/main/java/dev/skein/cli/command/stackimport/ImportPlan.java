@@ -1,8 +1,5 @@
 package dev.skein.cli.command.stackimport;
 
-import com.google.gson.Gson;
-import com.google.gson.JsonParseException;
-import dev.skein.cli.framework.FailureException;
 import java.util.List;
 
 /// All that an import does. Docker's machine keeps it while the source is stopped, so that a
@@ -87,21 +84,5 @@ record ImportPlan(
 
   List<String> names() {
     return stacks.stream().map(Stack::name).toList();
-  }
-
-  String json() {
-    return new Gson().toJson(this);
-  }
-
-  static ImportPlan of(String json) throws FailureException {
-    try {
-      var plan = new Gson().fromJson(json, ImportPlan.class);
-      if (plan != null) {
-        return plan;
-      }
-    } catch (JsonParseException _) {
-      // The text may have secrets.
-    }
-    throw new FailureException("The stored plan of the interrupted import is damaged.");
   }
 }

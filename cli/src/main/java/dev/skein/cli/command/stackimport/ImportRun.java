@@ -103,7 +103,7 @@ final class ImportRun {
   /// Records the plan on Docker's machine, and switches over.
   int begin(String timeout) throws IOException {
     var _ = source.ask("store", "back", wayBack.script());
-    var _ = source.ask("store", "plan", plan.json());
+    var _ = source.ask("store", "plan", StoredPlan.write(plan));
     var _ = source.ask("store", "phase", STOPPING);
     return switchOver(STOPPING, timeout);
   }

@@ -2,6 +2,7 @@ package dev.skein.cli.command.stackimport;
 
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.cli.client.SshChannel;
 import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
@@ -54,11 +55,14 @@ record PortHandOver(ImportHost node, List<String> ports) {
   }
 
   private boolean isFree(CommandContext context) throws IOException {
+    SshChannel.hideMessages(true);
     try (var client = context.client()) {
       return reserved(node, client).stream().noneMatch(ports::contains);
     } catch (UnreachableException | ApiException _) {
       // The daemon that restarts may be the one that answers.
       return false;
+    } finally {
+      SshChannel.hideMessages(false);
     }
   }
 }

@@ -7,9 +7,9 @@ import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ComposeOptions;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.image.CommandWorkspace;
 import dev.skein.host.archive.ConfinedTree;
 import dev.skein.host.archive.TarUnpacker;
-import dev.skein.host.file.FileTree;
 import dev.skein.host.file.PathHandle;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -17,7 +17,6 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -57,12 +56,8 @@ record ProjectFolder(ImportHosts hosts, ImportPlan plan, ImportPlan.Stack stack)
   /// Writes the directory. An earlier one with other contents is kept under another name, because
   /// the user may have changed it.
   void write(CommandContext context) throws IOException {
-    var fresh =
-        Files.createTempDirectory(
-            Path.of("").toAbsolutePath(),
-            "." + directory(),
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-    try {
+    try (var workspace = new CommandWorkspace()) {
+      var fresh = workspace.directoryIn(Path.of("").toAbsolutePath());
       Files.writeString(fresh.resolve(FILE), HEAD + stack.yaml());
       for (var copy : copies()) {
         fetch(copy, fresh);
@@ -80,10 +75,6 @@ record ProjectFolder(ImportHosts hosts, ImportPlan plan, ImportPlan.Stack stack)
         Files.move(directory(), kept);
         Files.move(fresh, directory());
         context.warn("%s had other contents, which are now in %s".formatted(directory(), kept));
-      }
-    } finally {
-      if (Files.exists(fresh)) {
-        FileTree.delete(fresh);
       }
     }
   }
@@ -158,7 +149,17 @@ record ProjectFolder(ImportHosts hosts, ImportPlan plan, ImportPlan.Stack stack)
             Map.of());
     var project = ComposeFiles.load(options, problems);
     if (project != null && problems.errors().isEmpty()) {
-      var _ = ConvertedStack.of(project, problems);
+      var ports =
+          ConvertedStack.of(project, problems).content().getServicesList().stream()
+              .flatMap(service -> service.getSpec().getEndpointSpec().getPortsList().stream())
+              .filter(port -> !port.getHostAddr().matches("127[.].*|::1"))
+              .map(port -> port.getPublishedPort() + ":" + port.getTargetPort())
+              .toList();
+      if (!ports.isEmpty()) {
+        notes.add(
+            "%s publishes %s on the cluster's nodes, and each node's own firewall decides who may connect"
+                .formatted(stack.name(), String.join(", ", ports)));
+      }
     }
     problems.warnings().forEach(each -> notes.add(each.toString()));
     problems

@@ -61,7 +61,7 @@ final class SourceSurvey implements DataLayout.Machines {
       var stacks = new ArrayList<SourceStack>();
       var copies = new ArrayList<Copy>();
       for (var name : names) {
-        var stack = read(docker, info, name);
+        var stack = read(docker, info, name, names);
         stacks.add(stack);
         if (!stack.runs) {
           refusals.add(
@@ -124,10 +124,11 @@ final class SourceSurvey implements DataLayout.Machines {
     return info;
   }
 
-  private SourceStack read(EngineClient docker, JsonObject info, String name) throws IOException {
+  private SourceStack read(EngineClient docker, JsonObject info, String name, List<String> names)
+      throws IOException {
     var isManager = Json.flag(info, "Swarm.ControlAvailable");
     var stack = isManager ? SwarmServices.read(hosts, source, docker, name) : null;
-    stack = stack != null ? stack : ComposeContainers.read(source, docker, name);
+    stack = stack != null ? stack : ComposeContainers.read(source, docker, name, names);
     if (stack != null) {
       return stack;
     }

@@ -130,7 +130,7 @@ public final class StackImportCommand {
   }
 
   private int resume(ImportHost source) throws IOException {
-    var plan = ImportPlan.of(new String(Base64.getDecoder().decode(source.fact("plan")), UTF_8));
+    var plan = StoredPlan.read(new String(Base64.getDecoder().decode(source.fact("plan")), UTF_8));
     var node = node(source);
     if (arguments.is("dry-run")
         || !plan.names().equals(names)

@@ -30,6 +30,9 @@ final class SwarmServices {
   /// No node satisfies it, so it stops a global service.
   private static final String NOWHERE = "node.id==imported-by-skein";
 
+  private static final String SATISFIABLE =
+      "(?i)node\\.(platform\\..*|role *(== *manager|!= *worker))";
+
   private static final String STOP_SECONDS = "900";
 
   private final ImportHosts hosts;
@@ -143,8 +146,7 @@ final class SwarmServices {
           .entry("services", key)
           .put("image", stack.image(hostKey, image, Json.text(spec, "Image")));
       secrets(
-          spec,
-          new Order(hostKey, "read", "/proc/" + Json.number(container, "State.Pid", 0) + "/root"));
+          spec, new Order(hostKey, "read", Long.toString(Json.number(container, "State.Pid", 0))));
     }
     var entries =
         Json.array(container, "Mounts").asList().stream()
@@ -257,8 +259,8 @@ final class SwarmServices {
     return label == null ? "" : label.getAsString();
   }
 
-  /// The names and labels of the swarm's nodes mean nothing in the cluster, and any constraint
-  /// could part a service from its data.
+  /// The names and labels of the swarm's nodes mean nothing in the cluster, which may have no
+  /// worker either. Any constraint could part a service from its data.
   private void dropConstraints(String key) {
     var placement = Json.object(stack.entry("services", key).json(), "deploy.placement");
     var hasData =
@@ -266,7 +268,7 @@ final class SwarmServices {
             .anyMatch(it -> it.service().equals(key) && DataLayout.mayHoldData(it));
     var kept = new JsonArray();
     for (var constraint : Json.texts(placement, "constraints")) {
-      if (!hasData && constraint.strip().matches("node\\.(role|platform)\\b.*")) {
+      if (!hasData && constraint.strip().matches(SATISFIABLE)) {
         kept.add(constraint);
       } else {
         stack.notes.add("service %s loses the constraint %s".formatted(key, constraint));

@@ -80,9 +80,9 @@ do_secrets() {
   say names "$(perl -e 'chroot "/proc/$ARGV[0]/root" and chdir "/run/secrets" and opendir D, "." and print join "/", grep -f, readdir D' "$1")"
 }
 
-# read ROOT FILE: a container's links are followed inside its own root.
+# read PID FILE: links are followed inside the root of that process.
 do_read() {
-  data=$(perl -e 'chroot $ARGV[0] and -f $ARGV[1] and open F, "<", $ARGV[1] and defined read F, $_, 1 << 20 or exit 1; print unpack "H*"' "$1" "$2") ||
+  data=$(perl -e 'chroot "/proc/$ARGV[0]/root" and -f $ARGV[1] and open F, "<", $ARGV[1] and defined read F, $_, 1 << 20 or exit 1; print unpack "H*"' "$1" "$2") ||
     fail "$2 can't be read"
   say data "$data"
 }

@@ -23,7 +23,7 @@ final class ImportRun {
   /// The copies are complete, and tasks may have written to them.
   static final String COPIED = "copied";
 
-  private static final int ROUNDS_MAX = 4;
+  private static final int ROUNDS_MAX = 6;
 
   /// After a round that was this short, another one would not shorten the last.
   private static final Duration SHORT_ROUND = Duration.ofSeconds(3);
@@ -37,6 +37,7 @@ final class ImportRun {
   private final WayBack wayBack;
   private final String names;
   private final List<DataCopier> copiers = new ArrayList<>();
+  private int rounds;
   private boolean isDeployed;
 
   ImportRun(ClusterSteps cluster, ImportHost source) {
@@ -73,16 +74,23 @@ final class ImportRun {
     }
     findCopies("prepare");
     var last = Duration.ofDays(1);
-    for (var round = 1; round <= ROUNDS_MAX && !copiers.isEmpty(); round++) {
-      context.announce("Copying while the source runs, round " + round);
+    while (rounds < ROUNDS_MAX - 1) {
       var began = context.nanoTime();
-      copy(false);
+      copyRound();
       var took = Duration.ofNanos(context.nanoTime() - began);
-      if (took.compareTo(SHORT_ROUND) < 0 || took.multipliedBy(2).compareTo(last) > 0) {
+      if (took.compareTo(SHORT_ROUND) < 0 || took.compareTo(last.minus(last.dividedBy(5))) > 0) {
         break;
       }
       last = took;
     }
+  }
+
+  private void copyRound() throws IOException {
+    if (!copiers.isEmpty()) {
+      context.announce("Copying while the source runs, round " + (rounds + 1));
+      copy(false);
+    }
+    rounds++;
   }
 
   /// @param verb `prepare` sets aside what is in the way, and `locate` changes nothing
@@ -100,8 +108,10 @@ final class ImportRun {
     }
   }
 
-  /// Records the plan on Docker's machine, and switches over.
+  /// Copies what has changed during the last checks, records the plan on Docker's machine, and
+  /// switches over.
   int begin(String timeout) throws IOException {
+    copyRound();
     var _ = source.ask("store", "back", wayBack.script());
     var _ = source.ask("store", "plan", StoredPlan.write(plan));
     var _ = source.ask("store", "phase", STOPPING);

@@ -7,7 +7,8 @@ export LC_ALL=C PATH=/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/sbin:/usr/local/bi
 export DOCKER_HOST=unix:///var/run/docker.sock
 umask 077
 state=/var/lib/skein-import/${name:?}
-scratch=/run/skein-import-$name
+scratch=/run/skein-import/$name
+mkdir -p "$scratch"
 stall_seconds=600
 
 say() { printf 'skein> %s\n' "$*"; }
@@ -50,11 +51,11 @@ skein> manager {{.Swarm.ControlAvailable}}' 2>/dev/null
 
 # Keeps a second import of this name away until the client goes.
 do_lock() {
-  exec 9>"$scratch.lock"
+  exec 9<"$scratch"
   flock -w 15 9 || fail "another import of $name is running"
   say locked
   cat >/dev/null
-  rm -f "$scratch.errors" "$scratch.pipe" "$scratch.code" "$scratch.rsync.conf"
+  rm -f "$scratch"/*
 }
 
 do_describe() {
@@ -236,42 +237,58 @@ do_load() {
 
 # ---- Copying
 
-# send PATH SINCE: talks to `receive` on standard input and output. It first names the files that have changed since that time,
-# because a change can keep a file's size and mtime. The sync makes the next write to a mapped page change the ctime.
+# send PATH SINCE: talks to `receive` on standard input and output. It first lists the files that have changed since that time,
+# because a change can keep a file's size and mtime, and the inodes of large files. The sync makes the next write to a mapped page
+# change the ctime.
 send() {
   sync -f "$1"
   exec 3<&0 4>&1
   if [ -d "$1" ]; then
     set -- "$1/" '' "$2"
-    list=$(cd "$1" && find . -type f -newerct "@$3" -print0 2>/dev/null | base64 -w0)
+    list=$(cd "$1" && find . -type f \( -newerct "@$3" -printf 'changed %p\0' , -size +1M -printf '%i %p\0' , \
+      -size +32G -fprint "$scratch/huge" \) 2>/dev/null | base64 -w0)
   else
     set -- "$(readlink -f "$1")" file
-    list=$(printf 'file\0' | base64)
+    list=$(printf 'changed file\0' | base64)
+    find "$1" -size +32G >"$scratch/huge"
   fi
+  # A database changes scattered pages. For a huge file, the checksums of such small blocks would take too much memory.
+  block=8192
+  [ ! -s "$scratch/huge" ] || block=131072
   printf '%s\n%s' ${#list} "$list"
-  rsync -aHAXS --numeric-ids --inplace --no-whole-file --delete --modify-window=-1 --timeout=$stall_seconds --blocking-io \
-    --info=progress2 -e 'sh -c "exec 6<&0; cat <&6 >&4 3<&- & exec cat <&3 4>&-"' -- "$1" "node::stage/$2" >&5 </dev/null
+  rsync -aHAXS --numeric-ids --inplace --no-whole-file --block-size=$block --delete --modify-window=-1 --timeout=$stall_seconds \
+    --blocking-io --info=progress2 -e 'sh -c "exec 6<&0; cat <&6 >&4 3<&- & exec cat <&3 4>&-"' -- "$1" "node::stage/$2" >&5 </dev/null
 }
 
-# receive STAGE: writes only inside that directory. rsync would write through a hard link that the source no longer has.
+# receive STAGE: writes only inside that directory. An old mtime makes rsync compare a file's contents, but rsync would write through
+# a hard link that the source no longer has. A large file that was renamed, as a database's log is, is the base of its new name.
 receive() {
-  read -r length && head -c "$length" | base64 -d |
-    perl -0 -e 'chroot $ARGV[0] and chdir "/" or die "$ARGV[0]: $!\n";
-      while (<STDIN>) { chomp; next unless lstat and -f _; (lstat _)[3] > 1 ? unlink : utime 1, 1, $_ }' "$1" || return
+  read -r length && head -c "$length" | base64 -d | perl -0 -e '
+    sub outdate { lstat $_[0] and -f _ and (lstat _)[3] > 1 ? unlink $_[0] : utime 1, 1, $_[0] }
+    open INODES, "+>>", $ARGV[1] and seek INODES, 0, 0 and chroot $ARGV[0] and chdir "/" or die "$ARGV[0]: $!\n";
+    chomp(@before = <INODES>);
+    %before = map { split / /, $_, 2 } @before;
+    truncate INODES, 0;
+    while (<STDIN>) {
+      ($key, $path) = /^(\S+) (.*)\0/s;
+      if ($key eq "changed") { outdate $path; next }
+      print INODES;
+      outdate $path if $before{$key} and !lstat $path and rename $before{$key}, $path;
+    }' "$1" "$scratch/inodes-$(printf %s "$1" | sha256sum | cut -c1-16)" || return
   printf '%s\n' 'log file = /dev/null' 'reverse lookup = no' '[stage]' 'path = /proc/self/fd/7' 'uid = 0' 'gid = 0' 'use chroot = yes' 'numeric ids = yes' \
-    'munge symlinks = no' 'read only = no' 'write only = yes' "timeout = $stall_seconds" >"$scratch.rsync.conf"
-  rsync --server --daemon --config="$scratch.rsync.conf" . 7<"$1"
+    'munge symlinks = no' 'read only = no' 'write only = yes' "timeout = $stall_seconds" >"$scratch/rsync.conf"
+  rsync --server --daemon --config="$scratch/rsync.conf" . 7<"$1" && sync -f "$1"
 }
 
 # raw COMMAND...: after the client's next line, standard input and output are the command's. `errors` tells why it has failed.
 raw() {
   say now "$(date +%s)"
   say ready
-  read -r _ && "$@" 2>"$scratch.errors" 5>/dev/null
+  read -r _ && "$@" 2>"$scratch/errors" 5>/dev/null
   exit
 }
 
-do_errors() { say errors "$(head -n 3 "$scratch.errors" | tr '\n' ' ')"; }
+do_errors() { say errors "$(head -n 3 "$scratch/errors" | tr '\n' ' ')"; }
 do_send() { raw send "$@"; }
 do_receive() { raw receive "$@"; }
 do_save() { raw docker save "$1"; }
@@ -283,12 +300,12 @@ do_pack() {
 
 # copy PATH SINCE STAGE: both ends on this machine.
 do_copy() {
-  rm -f "$scratch.pipe" "$scratch.code" && mkfifo "$scratch.pipe" || fail "$scratch.pipe could not be made"
+  rm -f "$scratch/pipe" "$scratch/code" && mkfifo "$scratch/pipe" || fail "$scratch/pipe could not be made"
   say now "$(date +%s)"
   # shellcheck disable=SC2094 # It is a named pipe.
-  { { (send "$1" "$2") <"$scratch.pipe"; echo $? >"$scratch.code"; } | receive "$3" >"$scratch.pipe"; } 5>&1 2>"$scratch.errors" |
+  { { (send "$1" "$2") <"$scratch/pipe"; echo $? >"$scratch/code"; } | receive "$3" >"$scratch/pipe"; } 5>&1 2>"$scratch/errors" |
     perl -015 -ne '$| = 1; /^\s*([\d,]+) / and print "skein> copied ", $1 =~ tr/,//dr, "\n"'
-  say code "$(cat "$scratch.code")"
+  say code "$(cat "$scratch/code")"
 }
 
 verb=$1

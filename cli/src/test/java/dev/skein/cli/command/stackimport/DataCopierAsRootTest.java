@@ -28,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("root")
 class DataCopierAsRootTest {
   private static final Path STATES = Path.of("/var/lib/skein-import");
+  private static final Path SCRATCH = Path.of("/run/skein-import");
 
   @TempDir Path top;
   private Path source;
@@ -45,9 +46,8 @@ class DataCopierAsRootTest {
 
   @AfterEach
   void removeState() throws IOException {
-    for (var end : List.of("errors", "pipe", "code", "rsync.conf")) {
-      Files.deleteIfExists(Path.of("/run/skein-import-" + top.getFileName() + "." + end));
-    }
+    FileTree.delete(SCRATCH.resolve(top.getFileName()));
+    var _ = SCRATCH.toFile().delete();
     if (Files.exists(STATES.resolve(top.getFileName()))) {
       FileTree.delete(STATES.resolve(top.getFileName()));
       var _ = STATES.toFile().delete();
@@ -101,6 +101,29 @@ class DataCopierAsRootTest {
     assertThat(target.resolve("b")).hasContent("another");
     assertThat(target.resolve("gone")).doesNotExist();
     assertThat(Files.getAttribute(target, "unix:uid")).isEqualTo(999);
+  }
+
+  @Test
+  void aRenamedFileIsTheBaseOfItsNewNameAndIsComparedAgain() throws IOException {
+    var first = Files.writeString(source.resolve("log 1"), "a".repeat(2 << 20));
+    var time = Files.getLastModifiedTime(first);
+    var copier = copier(source);
+    copier.round(false);
+    // An open file keeps its inode's number from being used again.
+    var base = Path.of(target + ".importing", "log 1");
+    try (var _ = Files.newInputStream(base)) {
+      var inode = Files.getAttribute(base, "unix:ino");
+
+      var second = Files.move(first, source.resolve("log\n2"));
+      Files.setLastModifiedTime(Files.writeString(second, "b".repeat(2 << 20)), time);
+      Files.writeString(first, "new");
+      copier.round(true);
+      copier.place();
+
+      assertThat(Files.getAttribute(target.resolve("log\n2"), "unix:ino")).isEqualTo(inode);
+      assertThat(Files.mismatch(second, target.resolve("log\n2"))).isEqualTo(-1);
+      assertThat(target.resolve("log 1")).hasContent("new");
+    }
   }
 
   @Test

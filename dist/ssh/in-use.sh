@@ -105,14 +105,14 @@ wait $client || true
 cat said
 docker_runs wiki 0 || fail 'the source runs'
 works skein stack import --force --from $old wiki
-says 'Going on with the interrupted import' 'wiki now runs in the cluster'
+says 'Going on with the interrupted import' 'The cluster now runs wiki'
 await shows 1:8070 home
 [ "$(skein exec wiki_web stat -c '%u %h %s' /www/uploads/b)" = '33 2 8' ] || fail 'the anonymous volume has not arrived'
 on 1 'cat /srv/pages.before-*/attempt && ! test -e /srv/pages/attempt' || fail 'what the failed attempt wrote is lost'
 
 step 'in place: the Swarm stack, with its secret'
 works skein stack import --force --with-secrets --from $old --create-cluster prod blog
-says 'Leave the swarm' 'blog now runs in the cluster'
+says 'Leave the swarm' 'The cluster now runs blog'
 ! grep s3cret said blog-imported/compose.yaml || fail 'it has shown a secret'
 on 5 '! grep -rs s3cret /var/lib/skein-import/blog/plan' || fail 'the plan was left behind'
 await shows 5:8080 s3cret-key+title+post+draft

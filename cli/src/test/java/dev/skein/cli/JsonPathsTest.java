@@ -41,7 +41,12 @@ class JsonPathsTest {
           "RegistryLoginStore auths",
           "RegistryLoginStore credHelpers",
           "RegistryLoginStore credsStore",
-          // The Compose file that an import writes. "s" ends a kind's plural.
+          // The Compose files of an import. "s" ends a kind's plural.
+          "ComposeContainers configs",
+          "ComposeContainers services",
+          "ComposeContainers source",
+          "ComposeContainers target",
+          "DataLayout services",
           "DataLayout target",
           "DataLayout volumes",
           "SourceSurvey services",

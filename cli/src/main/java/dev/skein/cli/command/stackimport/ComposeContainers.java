@@ -1,5 +1,6 @@
 package dev.skein.cli.command.stackimport;
 
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
@@ -12,8 +13,10 @@ import dev.skein.common.text.LetterCase;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.Comparator;
 import java.util.HashSet;
+import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -39,6 +42,8 @@ final class ComposeContainers {
 
   /// By service, and then by number.
   private final Map<String, List<JsonObject>> containers = new TreeMap<>();
+
+  private @Nullable JsonElement project;
 
   private ComposeContainers(
       ImportHost host, EngineClient docker, String name, List<String> imported) {
@@ -122,6 +127,8 @@ final class ComposeContainers {
       service.put(LetterCase.lower(mode), shared.matches("host|service:.*") ? shared : "");
     }
     var secrets = secrets(first, service);
+    configs(key, first, service);
+    stack.givenFiles.addAll(Json.object(first, "HostConfig.Tmpfs").keySet());
     for (var slot = 1; slot <= all.size(); slot++) {
       var container = all.get(slot - 1);
       stack.runs |= runs(container);
@@ -309,6 +316,49 @@ final class ComposeContainers {
         });
     service.put("secrets", references);
     return paths;
+  }
+
+  /// Compose binds the configs of files, and copies the others into the container. Only the
+  /// project's files tell where.
+  private void configs(String key, JsonObject container, YamlMapping service) throws IOException {
+    if (project == null) {
+      project = project(container);
+    }
+    var references = new ArrayList<YamlMapping>();
+    for (var each : Json.array(Json.object(project, "services").get(key), "configs")) {
+      var source = Json.text(each, "source");
+      var target = Json.text(each, "target").isEmpty() ? "/" + source : Json.text(each, "target");
+      if (!runs(container)
+          || Json.array(container, "Mounts").asList().stream()
+              .anyMatch(it -> Path.of(target).startsWith(Json.text(it, "Destination")))) {
+        continue;
+      }
+      var read =
+          host.ask(
+              "read", Long.toString(Json.number(container, "State.Pid", 0)), target, "optional");
+      if (read.containsKey("data")) {
+        var name = stack.name + "_" + source;
+        var data =
+            Base64.getEncoder()
+                .encodeToString(HexFormat.of().parseHex(read.getOrDefault("data", "")));
+        stack.entry("configs", source).put("external", true).put("name", name);
+        stack.creations.add(new Creation("config", name, stack.name, Order.NONE, data));
+        stack.givenFiles.add(target);
+        references.add(new YamlMapping(each.getAsJsonObject().deepCopy()).put("target", target));
+      }
+    }
+    service.put("configs", references);
+  }
+
+  /// Without the files, the plan names the configs among the files that a container has changed.
+  private JsonElement project(JsonObject container) throws IOException {
+    try {
+      return Json.parse(
+          host.ask("configs", stack.directory, label(container, "project.config_files"))
+              .getOrDefault("project", ""));
+    } catch (Json.SyntaxException _) {
+      return new JsonObject();
+    }
   }
 
   /// Declares a secret, and returns its key. Two services may have different files of one name.

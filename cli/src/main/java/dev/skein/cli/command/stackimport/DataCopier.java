@@ -14,8 +14,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.LongConsumer;
 
-/// Brings one copy on the node up to date with rsync, round by round. Between two machines, this
-/// process carries rsync's bytes, so that neither machine needs a login to the other.
+/// Brings one copy on the node up to date with `blocks.pl` and rsync, round by round. Between two
+/// machines, this process carries their bytes, so that neither machine needs a login to the other.
 final class DataCopier {
   /// rsync's exit codes for files that change or vanish while it reads.
   private static final Set<Long> OF_RUNNING_SOURCE = Set.of(23L, 24L);
@@ -53,9 +53,10 @@ final class DataCopier {
 
   /// @param isLast whether the source is stopped, so that every file must arrive
   void round(boolean isLast) throws IOException {
-    var report = source.isSameAs(node) ? onOneMachine() : betweenMachines();
+    var report = source.isSameAs(node) ? onOneMachine(isLast) : betweenMachines(isLast);
     if (context.terminal()) {
       context.err().print("\r\u001b[K");
+      context.err().flush();
     }
     var code = report.containsKey("code") ? ImportHost.number(report, "code") : -1;
     if (code == 0) {
@@ -69,7 +70,7 @@ final class DataCopier {
     }
   }
 
-  private Map<String, String> onOneMachine() throws IOException {
+  private Map<String, String> onOneMachine(boolean isLast) throws IOException {
     return node.ask(
         ImportHost.COPY_LIMIT,
         (key, value) -> {
@@ -77,13 +78,14 @@ final class DataCopier {
             show(ImportHost.number(Map.of(key, value), key));
           }
         },
-        List.of("copy", copy.path(), Long.toString(since), stage));
+        List.of("copy", copy.path(), Long.toString(since), Boolean.toString(isLast), stage));
   }
 
-  private Map<String, String> betweenMachines() throws IOException {
+  private Map<String, String> betweenMachines(boolean isLast) throws IOException {
     try (var sender =
             source.start(
-                ImportHost.COPY_LIMIT, List.of("send", copy.path(), Long.toString(since)));
+                ImportHost.COPY_LIMIT,
+                List.of("send", copy.path(), Long.toString(since), Boolean.toString(isLast)));
         var receiver = node.start(ImportHost.COPY_LIMIT, List.of("receive", stage))) {
       var now = sender.readUntil("ready", ScriptRun.Listener.NONE).getOrDefault("now", "");
       var _ = receiver.readUntil("ready", ScriptRun.Listener.NONE);
@@ -125,8 +127,13 @@ final class DataCopier {
     }
   }
 
-  /// Gives the copy its name, unless that was done before.
+  /// Gives the copy its name, unless that was done before. A file's volume has it as `file`.
   void place() throws IOException {
-    var _ = node.ask("place", stage, data, copy.isFile() ? "file" : "directory");
+    var _ =
+        node.ask(
+            "place",
+            stage,
+            data,
+            copy.isFile() && copy.place() == ImportPlan.Place.PATH ? "file" : "directory");
   }
 }

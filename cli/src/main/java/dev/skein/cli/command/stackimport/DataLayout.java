@@ -22,11 +22,10 @@ import org.jspecify.annotations.Nullable;
 /// Decides where the data of a stack's mounts goes. Each gets the place that a deployment of the
 /// project's own files would use, so that those files find the data later.
 final class DataLayout {
-  /// Up to these sizes, a bind of the project counts as a part of its settings.
+  /// Up to these sizes, a read-only bind of the project counts as a part of its settings.
   private static final long READ_BYTES_MAX = 50 << 20;
 
   private static final long READ_FILES_MAX = 10_000;
-  private static final long WRITTEN_FILE_BYTES_MAX = 1 << 20;
 
   /// Docker's machines, by their keys.
   interface Machines {
@@ -88,15 +87,57 @@ final class DataLayout {
     } else if (!options.isEmpty()) {
       withOptions(mount, options);
     } else {
+      var isShared =
+          stack.mounts.stream()
+              .anyMatch(
+                  it ->
+                      it.volume().equals(mount.volume())
+                          && !(it.service().equals(mount.service()) && it.slot() == mount.slot()));
+      if (mount.isAnonymous()) {
+        declareAnonymous(mount, isShared);
+      }
+      var isOwn = mount.isAnonymous() && !isShared;
       var name =
-          mount.isAnonymous()
+          isOwn
               ? AnonymousVolumes.name(serviceOf(mount) + "." + mount.slot(), mount.target())
               : mount.volume();
       var origin =
-          mount.isAnonymous()
+          isOwn
               ? "anonymous volume %s of %s".formatted(mount.target(), mount.service())
               : "volume " + name;
       add(mount, Json.text(volume, "Mountpoint"), origin, Place.VOLUME, name, false);
+    }
+  }
+
+  /// Only a named volume can be shared, as `volumes_from` does. The way back has named a replica's
+  /// own anonymous volume, but the project's files don't.
+  private void declareAnonymous(Mount mount, boolean isShared) {
+    var entries =
+        Json.array(Json.object(stack.file.json(), "services").get(mount.service()), "volumes")
+            .asList();
+    for (var at = 0; at < entries.size(); at++) {
+      var entry = entries.get(at);
+      var isNamed = Json.write(entry).contains(mount.volume());
+      if (isShared
+          ? !isNamed && YamlMapping.element(mount.target()).equals(Json.at(entry, "target"))
+          : isNamed) {
+        entries.set(
+            at,
+            new YamlMapping()
+                .put("type", "volume")
+                .put("source", isShared ? mount.volume() : "")
+                .put("target", mount.target())
+                .put("read_only", !mount.writes())
+                .json());
+      }
+    }
+    if (isShared) {
+      stack.entry("volumes", mount.volume()).put("name", mount.volume());
+      stack.notes.add(
+          "several containers share the anonymous volume %s, which becomes a named one: name it in your own files too"
+              .formatted(mount.volume()));
+    } else {
+      Json.object(stack.file.json(), "volumes").remove(mount.volume());
     }
   }
 
@@ -153,36 +194,36 @@ final class DataLayout {
   private boolean ofProject(List<Mount> mounts, Path root) throws IOException {
     var facts = machines.describe(mounts.getFirst().host(), root.toString());
     var isFile = "file".equals(facts.get("kind"));
-    var isWritten = mounts.stream().anyMatch(Mount::writes);
-    var bytes = ImportHost.number(facts, "bytes");
-    var isSmall =
-        isWritten
-            ? isFile && bytes <= WRITTEN_FILE_BYTES_MAX
-            : bytes <= READ_BYTES_MAX && ImportHost.number(facts, "files") <= READ_FILES_MAX;
-    if (!facts.containsKey("bytes") || (isFile && !isSmall)) {
+    var relative = Path.of(stack.directory).relativize(root).toString();
+    // Shipped files lose their owners.
+    var isShipped =
+        mounts.stream().noneMatch(Mount::writes)
+            && !facts.containsKey("private")
+            && ImportHost.number(facts, "bytes") <= READ_BYTES_MAX
+            && ImportHost.number(facts, "files") <= READ_FILES_MAX;
+    if (!facts.containsKey("bytes") || ProjectFolder.FILES.contains(relative)) {
       return false;
     }
-    for (var mount : mounts) {
+    for (var mount : isShipped || isFile ? List.<Mount>of() : mounts) {
       // Only a local file would tell a deployment that such a bind is no directory.
-      if (!isSmall && "file".equals(machines.describe(mount.host(), mount.path()).get("kind"))) {
+      if ("file".equals(machines.describe(mount.host(), mount.path()).get("kind"))) {
         return false;
       }
     }
-    var relative = Path.of(stack.directory).relativize(root).toString();
+    var volume = ConvertedStack.bindVolume(stack.name, relative, isFile);
     for (var mount : mounts) {
-      var volume = stack.name + "_" + ConvertedStack.shippedName(relative);
       add(
           mount,
           root.toString(),
           "./" + relative,
-          isSmall ? Place.PROJECT : Place.VOLUME,
-          isSmall ? relative : volume,
+          isShipped ? Place.PROJECT : Place.VOLUME,
+          isShipped ? relative : volume,
           isFile);
       for (var entry : Json.array(stack.entry("services", mount.service()).json(), "volumes")) {
         if (YamlMapping.element(mount.target()).equals(Json.at(entry, "target"))) {
           new YamlMapping(entry.getAsJsonObject())
               .put("source", "./" + Path.of(stack.directory).relativize(Path.of(mount.path())))
-              .put("bind", new YamlMapping().put("create_host_path", !isSmall));
+              .put("bind", new YamlMapping().put("create_host_path", !isShipped));
         }
       }
     }

@@ -42,9 +42,10 @@ final class ImportHost {
             ? ssh.socket()
             : address.toString().substring("unix://".length());
     preamble =
-        "name=%s\nexport SKEIN_HOST=%s\n"
+        "name=%s\nblocks=%s\nexport SKEIN_HOST=%s\n"
             .formatted(
                 quoted(name),
+                quoted(resource("blocks.pl")),
                 quoted("unix://" + (socket.isEmpty() ? "/run/skein/skein.sock" : socket)));
     refresh();
   }
@@ -110,10 +111,13 @@ final class ImportHost {
   }
 
   ScriptRun start(Duration limit, List<String> words) throws IOException {
-    try (InputStream script = Objects.requireNonNull(getClass().getResourceAsStream("import.sh"))) {
-      var text =
-          preamble + "set -- " + line(words) + "\n" + new String(script.readAllBytes(), UTF_8);
-      return shell.start(words.getFirst(), text, limit);
+    var text = preamble + "set -- " + line(words) + "\n" + resource("import.sh");
+    return shell.start(words.getFirst(), text, limit);
+  }
+
+  private static String resource(String name) throws IOException {
+    try (var text = Objects.requireNonNull(ImportHost.class.getResourceAsStream(name))) {
+      return new String(text.readAllBytes(), UTF_8);
     }
   }
 

@@ -7,12 +7,14 @@ import dev.skein.cli.framework.FailureException;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// Logs in to each machine of an import once. A plan names a machine by its address.
 final class ImportHosts {
   private final CommandContext context;
   private final String name;
   private final Map<String, ImportHost> known = new HashMap<>();
+  private @Nullable String user;
 
   /// @param name the import's
   ImportHosts(CommandContext context, String name) {
@@ -20,8 +22,18 @@ final class ImportHosts {
     this.name = name;
   }
 
+  /// A stored plan has the user of an earlier command.
+  void logInAs(DaemonAddress.Ssh source) {
+    user = source.user();
+  }
+
   ImportHost get(String key) throws IOException {
-    return get(DaemonAddress.parse(key));
+    var address = DaemonAddress.parse(key);
+    return get(
+        user != null && address instanceof DaemonAddress.Ssh ssh
+            ? new DaemonAddress.Ssh(
+                user, ssh.host(), ssh.port(), ssh.socket(), ssh.program(), ssh.prompts())
+            : address);
   }
 
   ImportHost get(DaemonAddress address) throws IOException {

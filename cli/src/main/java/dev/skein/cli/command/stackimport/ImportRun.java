@@ -62,7 +62,7 @@ final class ImportRun {
       senders.addAll(List.of(hosts.get(copy.host()), node));
     }
     for (var host : senders.stream().filter(it -> it.fact("rsync").isEmpty()).toList()) {
-      context.announce("Installing rsync on " + host.name());
+      context.announce("Installing rsync and perl on " + host.name());
       var _ = host.ask("rsync");
     }
     cluster.copyImages();
@@ -159,7 +159,7 @@ final class ImportRun {
         copier.place();
       }
       if (!deploy(timeout)) {
-        context.printError("The deployment goes on. Repeat this command to complete the import.");
+        context.printError("Repeat this command to complete the import.");
         return ExitCode.FAILURE;
       }
     } catch (IOException | RuntimeException e) {
@@ -171,8 +171,7 @@ final class ImportRun {
     }
     var seconds = Duration.ofNanos(context.nanoTime() - began).toMillis() / 1000.0;
     var _ = source.ask("finish");
-    context.println(
-        "%s now runs in the cluster. The switch took %.1f s.".formatted(names, seconds));
+    context.println("The cluster now runs %s. The switch took %.1f s.".formatted(names, seconds));
     folders()
         .forEach(it -> context.println("The project's file is in %s.".formatted(it.directory())));
     context.println(
@@ -186,9 +185,6 @@ final class ImportRun {
     carryOut(plan.stops());
     context.announce("Copying the rest");
     copy(true);
-    for (var folder : folders()) {
-      folder.refresh();
-    }
     var _ = source.ask("store", "phase", COPIED);
   }
 
@@ -227,15 +223,15 @@ final class ImportRun {
         cluster.undo();
       }
       context.announce("Starting %s on %s again".formatted(names, source.name()));
-      var _ = source.ask("back");
+      context.printError(source.ask("back").getOrDefault("result", ""));
     } catch (IOException e) {
       throw new FailureException(
           "The source is still stopped: %s\nRepeat this command, or go back with:\n  %s"
               .formatted(FailureMessages.message(e), String.join("\n  ", wayBack.commands())));
     }
     context.printError(
-        "The source was started again. The copies stay on %s, with whatever the cluster's tasks have written."
-            .formatted(node.name()));
+        "The copies stay on %s, with whatever the cluster's tasks have written.%s"
+            .formatted(node.name(), plan.cluster().isEmpty() ? "" : " Skein stays installed."));
     return ExitCode.FAILURE;
   }
 }

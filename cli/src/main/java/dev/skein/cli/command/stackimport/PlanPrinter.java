@@ -18,7 +18,10 @@ final class PlanPrinter {
       Set<String> notes)
       throws IOException {
     context.printOneLine(
-        "The plan for the import from %s to %s:".formatted(source.name(), plan.node()));
+        "The plan for the import %s %s:"
+            .formatted(
+                source.name().equals(plan.node()) ? "on" : "from " + source.name() + " to",
+                plan.node()));
     if (!plan.cluster().isEmpty()) {
       context.printOneLine("  Install Skein on " + plan.node());
     }
@@ -35,7 +38,7 @@ final class PlanPrinter {
       var host = hosts.get(copy.host());
       context.printOneLine("  " + step(copy, host));
       if (copy.goesToNode() && host.fact("rsync").isEmpty()) {
-        notes.add("rsync will be installed on " + host.name());
+        notes.add("rsync and perl will be installed on " + host.name());
       }
     }
     for (var stack : plan.stacks()) {

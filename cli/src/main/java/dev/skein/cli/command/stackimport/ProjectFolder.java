@@ -28,6 +28,9 @@ record ProjectFolder(ImportHosts hosts, ImportPlan plan, ImportPlan.Stack stack)
   private static final String FILE = "compose.yaml";
   private static final String OVERRIDE = "compose.override.yaml";
 
+  /// No bind can have these names.
+  static final List<String> FILES = List.of(FILE, OVERRIDE);
+
   private static final String HEAD =
       "# Written by skein stack import. Until the import is complete, put your changes into "
           + OVERRIDE
@@ -46,7 +49,7 @@ record ProjectFolder(ImportHosts hosts, ImportPlan plan, ImportPlan.Stack stack)
   }
 
   private List<String> files() {
-    return List.of(FILE, OVERRIDE).stream()
+    return FILES.stream()
         .map(directory()::resolve)
         .filter(Files::exists)
         .map(Path::toString)
@@ -76,13 +79,6 @@ record ProjectFolder(ImportHosts hosts, ImportPlan plan, ImportPlan.Stack stack)
         Files.move(fresh, directory());
         context.warn("%s had other contents, which are now in %s".formatted(directory(), kept));
       }
-    }
-  }
-
-  /// Fetches the files that a container may have changed before it stopped.
-  void refresh() throws IOException {
-    for (var copy : copies().stream().filter(Copy::isWritten).toList()) {
-      fetch(copy, directory().toAbsolutePath());
     }
   }
 

@@ -26,7 +26,7 @@ final class SourceStack {
   /// The ids of its containers.
   final List<String> containers = new ArrayList<>();
 
-  /// The paths of its containers' secrets and configs.
+  /// The paths of its containers' secrets, configs and tmpfs mounts.
   final List<String> givenFiles = new ArrayList<>();
 
   /// What the user should know, and what prevents the import.

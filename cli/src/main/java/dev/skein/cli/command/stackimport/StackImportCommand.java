@@ -3,6 +3,7 @@ package dev.skein.cli.command.stackimport;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.cli.client.ContextStore;
+import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.command.cluster.PackageSetup;
 import dev.skein.cli.command.cluster.ProductionOffers;
 import dev.skein.cli.command.cluster.RootShell;
@@ -65,7 +66,10 @@ public final class StackImportCommand {
       ContextStore.requireValid(cluster);
     }
     if (arguments.has(cluster.isEmpty() ? "package" : "to")) {
-      throw new UsageException("--create-cluster goes with --package, and not with --to");
+      throw new UsageException(
+          cluster.isEmpty()
+              ? "--package needs --create-cluster"
+              : "--to does not go with --create-cluster");
     }
   }
 
@@ -137,9 +141,15 @@ public final class StackImportCommand {
         || !plan.cluster().equals(cluster)
         || !plan.node().equals(node.name())) {
       throw new FailureException(
-          "An import of %s to %s was interrupted, and its source is stopped. Repeat that command as it was."
-              .formatted(String.join(" ", plan.names()), plan.node()));
+          "An import of %s to %s was interrupted, and its source is stopped. Repeat that command with the same names%s, and without --dry-run."
+              .formatted(
+                  String.join(" ", plan.names()),
+                  plan.node(),
+                  plan.cluster().isEmpty()
+                      ? " and node"
+                      : " and --create-cluster " + plan.cluster()));
     }
+    hosts.logInAs((DaemonAddress.Ssh) source.address());
     return new ImportRun(new ClusterSteps(context, stacks, hosts, node, plan), source)
         .resume(timeout);
   }

@@ -98,6 +98,7 @@ final class SwarmServices {
     if (live.isEmpty()) {
       withoutTask(key, service, tasks);
     }
+    noteFormerNodes(key, tasks, live);
     dropConstraints(key);
     for (var kind : List.of("Secrets", "Configs")) {
       for (var file : Json.array(service, "Spec.TaskTemplate.ContainerSpec." + kind)) {
@@ -107,7 +108,10 @@ final class SwarmServices {
     var first = manager.address().toString();
     var replicas = Json.at(service, "Spec.Mode.Replicated.Replicas");
     stack.starts.addAll(later);
-    if (replicas != null) {
+    if (replicas != null && live.isEmpty() && hasCompleted(service, tasks)) {
+      SourceStack.inner(stack.entry("services", key), "deploy").set("replicas", 0);
+      stack.notes.add("service %s has completed, and gets no replica".formatted(key));
+    } else if (replicas != null) {
       stack.stops.add(new Order(first, "docker", "service", "scale", "--detach", name + "=0"));
       stack.starts.add(List.of("service", "scale", "--detach", name + "=" + replicas.getAsLong()));
     } else if (Json.at(service, "Spec.Mode.Global") != null) {
@@ -118,6 +122,38 @@ final class SwarmServices {
     } else {
       stack.notes.add("the job %s runs once more".formatted(key));
     }
+  }
+
+  /// A task that Swarm has moved has left its data behind.
+  private void noteFormerNodes(String key, List<JsonElement> tasks, List<JsonElement> live)
+      throws IOException {
+    if (live.isEmpty() || !hasData(key)) {
+      return;
+    }
+    var nodes = new TreeSet<String>();
+    tasks.forEach(task -> nodes.add(Json.text(task, "NodeID")));
+    live.forEach(task -> nodes.remove(Json.text(task, "NodeID")));
+    nodes.remove("");
+    for (var id : nodes) {
+      var name =
+          docker.find("/nodes/" + id).map(it -> Json.text(it, "Description.Hostname")).orElse(id);
+      stack.notes.add(
+          "service %s once ran on %s, and what it wrote there is not copied".formatted(key, name));
+    }
+  }
+
+  private boolean hasData(String key) {
+    return stack.mounts.stream()
+        .anyMatch(it -> it.service().equals(key) && DataLayout.mayHoldData(it));
+  }
+
+  private static boolean hasCompleted(JsonElement service, List<JsonElement> tasks) {
+    return Json.text(service, "Spec.TaskTemplate.RestartPolicy.Condition")
+            .matches("none|on-failure")
+        && tasks.stream()
+            .max(Comparator.comparing(task -> Json.text(task, "CreatedAt")))
+            .filter(task -> Json.text(task, "Status.State").equals("complete"))
+            .isPresent();
   }
 
   /// @param later gets what the way back must do before the service starts
@@ -190,6 +226,10 @@ final class SwarmServices {
                   "--constraint-add",
                   "node.id==" + Json.text(task, "NodeID"),
                   name));
+        } else {
+          stack.notes.add(
+              "on the way back, Swarm gives the replicas of %s empty anonymous volumes; the old one of replica %d is %s"
+                  .formatted(key, slot, mount.volume()));
         }
       }
     }
@@ -259,22 +299,22 @@ final class SwarmServices {
     return label == null ? "" : label.getAsString();
   }
 
-  /// The names and labels of the swarm's nodes mean nothing in the cluster, which may have no
-  /// worker either. Any constraint could part a service from its data.
+  /// The names and labels of the swarm's nodes mean nothing in the cluster, which may have
+  /// fewer nodes and no worker. Any constraint could part a service from its data.
   private void dropConstraints(String key) {
     var placement = Json.object(stack.entry("services", key).json(), "deploy.placement");
-    var hasData =
-        stack.mounts.stream()
-            .anyMatch(it -> it.service().equals(key) && DataLayout.mayHoldData(it));
     var kept = new JsonArray();
     for (var constraint : Json.texts(placement, "constraints")) {
-      if (!hasData && constraint.strip().matches(SATISFIABLE)) {
+      if (!hasData(key) && constraint.strip().matches(SATISFIABLE)) {
         kept.add(constraint);
       } else {
         stack.notes.add("service %s loses the constraint %s".formatted(key, constraint));
       }
     }
     placement.remove("constraints");
+    if (placement.remove("max_replicas_per_node") != null) {
+      stack.notes.add("service %s loses max_replicas_per_node".formatted(key));
+    }
     if (!kept.isEmpty()) {
       placement.add("constraints", kept);
     } else if (placement.isEmpty()) {

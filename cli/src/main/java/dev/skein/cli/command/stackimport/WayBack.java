@@ -2,6 +2,7 @@ package dev.skein.cli.command.stackimport;
 
 import dev.skein.cli.client.DaemonAddress;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// The script that starts an import's source again, and the steps that a user takes to run it.
 /// Pure.
@@ -26,6 +27,16 @@ record WayBack(ImportPlan plan, DaemonAddress.Ssh source) {
       fi
       """;
 
+  /// Swarm starts its tasks after its commands have returned.
+  private static final String TASKS =
+      """
+      deadline=$(($(date +%%s) + 120))
+      while docker service ls --format '{{.Name}} {{.Replicas}}' | awk -F '[/ ]' '$2 != $3 { print $1 }' | grep -qxF %s; do
+        [ "$(date +%%s)" -lt $deadline ] || { result='The source was started again, but lacks tasks after 120 s: see "docker service ls".' && break; }
+        sleep 1
+      done
+      """;
+
   /// The import's directory on Docker's machine.
   String directory() {
     return "/var/lib/skein-import/" + plan.names().getFirst();
@@ -43,10 +54,19 @@ record WayBack(ImportPlan plan, DaemonAddress.Ssh source) {
                 + "export DOCKER_HOST=unix:///var/run/docker.sock PATH=$PATH:/usr/sbin:/snap/bin\n")
         .append("cd " + directory() + "\n")
         .append(plan.leavesSwarm() ? SWARM : "")
-        .append("rm -f phase plan\ncode=0\n");
+        .append("rm -f phase plan\ncode=0 result='The source was started again.'\n");
     plan.starts()
-        .forEach(words -> text.append("docker " + ImportHost.line(words) + " || code=1\n"));
-    return text.append("exit $code\n").toString();
+        .forEach(
+            words -> text.append("docker " + ImportHost.line(words) + " >/dev/null || code=1\n"));
+    var services =
+        plan.starts().stream()
+            .filter(words -> words.getFirst().equals("service"))
+            .flatMap(words -> Stream.of("-e", words.getLast().replaceFirst("=[0-9]+$", "")))
+            .toList();
+    if (!services.isEmpty()) {
+      text.append(TASKS.formatted(ImportHost.line(services)));
+    }
+    return text.append("[ $code != 0 ] || echo \"$result\"\nexit $code\n").toString();
   }
 
   /// The command that runs the script.

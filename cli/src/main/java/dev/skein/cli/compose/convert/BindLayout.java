@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// outermost, if one of them is writable. All paths are the client's, and absolute.
 final class BindLayout {
   /// This ends the name of a single file's volume, so a client that lacks the file knows its kind.
-  private static final String FILE_VOLUME = ".file";
+  static final String FILE_VOLUME = ".file";
 
   private final StackNamespace namespace;
   private final NavigableSet<Path> binds;

@@ -67,6 +67,11 @@ public record ConvertedStack(
     return RelativeBinds.name(relative);
   }
 
+  /// The volume of a relative bind that is not shipped as an image.
+  public static String bindVolume(String stack, String relative, boolean isFile) {
+    return stack + "_" + shippedName(relative) + (isFile ? BindLayout.FILE_VOLUME : "");
+  }
+
   /// The name in the cluster of a service of the file. Such names have no dots.
   public static String serviceName(String stack, String service) {
     return stack + "_" + service.replace('.', '-');

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # What `skein stack import` runs as root, on Docker's machines and on the node. The first argument names one of the functions do_*.
-# The client reads the lines "skein> KEY VALUE". The last key is `done`. The client sets `name` and SKEIN_HOST.
+# The client reads the lines "skein> KEY VALUE". The last key is `done`. The client sets `name`, `blocks` and SKEIN_HOST.
 # shellcheck disable=SC2015,SC2016 # Any failure in a chain is to fail, and perl has variables of its own.
 set -u
 export LC_ALL=C PATH=/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/sbin:/usr/local/bin:/snap/bin SKEIN_NO_RESIDENT=1
@@ -12,6 +12,7 @@ mkdir -p "$scratch"
 stall_seconds=600
 
 say() { printf 'skein> %s\n' "$*"; }
+digest() { printf %s "$1" | sha256sum | cut -c1-16; }
 has() { command -v "$1" >/dev/null; }
 
 fail() {
@@ -40,7 +41,7 @@ do_facts() {
   say boot "$(cat /proc/sys/kernel/random/boot_id)"
   say hostname "$(uname -n)"
   say architecture "$(uname -m)"
-  if has rsync; then say rsync yes; fi
+  if has rsync && perl -MDigest::MD5 -MTime::HiRes -e 1 2>/dev/null; then say rsync yes; fi
   if [ -S "${SKEIN_HOST#unix://}" ]; then
     timeout 60 skein info --format 'skein> node {{.Swarm.NodeID}}
 skein> manager {{.Swarm.ControlAvailable}}' 2>/dev/null
@@ -71,6 +72,7 @@ do_describe() {
     nfs* | cifs | smb* | ceph | fuse* | v9fs) say shared "$system" ;;
     *)
       say bytes "$(du -sD -B1 -- "$1" 2>/dev/null | cut -f1)"
+      [ -z "$(find -H "$1" ! -uid 0 ! -perm -o=r -print -quit 2>/dev/null)" ] || say private yes
       say files "$(du -sD --inodes -- "$1" 2>/dev/null | cut -f1)"
       ;;
   esac
@@ -81,20 +83,24 @@ do_secrets() {
   say names "$(perl -e 'chroot "/proc/$ARGV[0]/root" and chdir "/run/secrets" and opendir D, "." and print join "/", grep -f, readdir D' "$1")"
 }
 
-# read PID FILE: links are followed inside the root of that process.
+# configs DIRECTORY FILES: the project as Compose reads it now, if it can.
+do_configs() {
+  say project "$(cd "$1" && COMPOSE_PATH_SEPARATOR=, COMPOSE_FILE=$2 COMPOSE_PROFILES='*' timeout 60 docker compose config --no-interpolate --format json 2>/dev/null | tr -d '\n')"
+}
+
+# read PID FILE [optional]: links are followed inside the root of that process.
 do_read() {
-  data=$(perl -e 'chroot "/proc/$ARGV[0]/root" and -f $ARGV[1] and open F, "<", $ARGV[1] and defined read F, $_, 1 << 20 or exit 1; print unpack "H*"' "$1" "$2") ||
-    fail "$2 can't be read"
-  say data "$data"
+  data=$(perl -e 'chroot "/proc/$ARGV[0]/root" and -f $ARGV[1] and open F, "<", $ARGV[1] and defined read F, $_, 1 << 20 or exit 1; print unpack "H*"' "$1" "$2") &&
+    say data "$data" || [ $# = 3 ] || fail "$2 can't be read"
 }
 
 # ---- Docker's side
 
 do_rsync() {
   export DEBIAN_FRONTEND=noninteractive
-  has apt-get || fail 'it lacks rsync: install that'
+  has apt-get || fail 'it lacks rsync, or perl with its standard modules: install them'
   apt-get update -q >/dev/null 2>&1 </dev/null
-  must 'apt could not install rsync' apt-get install -qy --no-remove --no-install-recommends -o DPkg::Lock::Timeout=600 rsync
+  must 'apt could not install rsync and perl' apt-get install -qy --no-remove --no-install-recommends -o DPkg::Lock::Timeout=600 rsync perl
 }
 
 do_docker() { must "docker $*" docker "$@"; }
@@ -142,7 +148,10 @@ do_leave() {
   do_docker swarm leave --force
 }
 
-do_back() { must "sh $state/back" sh "$state/back"; }
+do_back() {
+  must "sh $state/back" sh "$state/back"
+  say result "$(echo "$said" | tail -n 1)"
+}
 
 # ---- The node's side. A destination is a volume's name or a path.
 
@@ -161,7 +170,10 @@ locate() {
 }
 
 # Only a path that an import has filled may be set aside.
-mark_of() { echo "$state/filled-$(printf %s "$1" | sha256sum | cut -c1-16)"; }
+mark_of() { echo "$state/filled-$(digest "$1")"; }
+
+# What blocks.pl knows about a stage. Each command begins without it, because the machine may have crashed.
+memory_of() { echo "$state/blocks-$(digest "$1")"; }
 
 do_inspect() {
   locate "$1"
@@ -179,6 +191,10 @@ do_prepare() {
   locate "$1"
   case $1 in
     /*)
+      if ! is_empty "$data" && mountpoint -q "$1"; then
+        must "$2" mkdir "$2"
+        must "$1 could not be set aside" find "$1" -mindepth 1 -maxdepth 1 ! -name lost+found ! -name .importing -exec mv -t "$2" {} +
+      fi
       is_empty "$data" || must "$1 could not be set aside" mv -T "$1" "$2"
       (umask 022 && mkdir -p "${1%/*}/")
       ;;
@@ -192,19 +208,20 @@ do_prepare() {
       ;;
   esac
   must "$stage" mkdir -p "$stage"
-  say data "$data"
-  say stage "$stage"
+  do_locate "$1"
 }
 
 do_locate() {
   locate "$1"
   [ -n "$data" ] || fail "the volume $1 has been removed"
+  rm -rf "$(memory_of "$stage")"
   say data "$data"
   say stage "$stage"
 }
 
 # place STAGE DATA KIND
 do_place() {
+  rm -rf "$(memory_of "$1")"
   [ -d "$1" ] || return 0
   must "$1 could not be written to its disk" sync -f "$1"
   mkdir -p "$state" && : >"$(mark_of "$2")"
@@ -237,44 +254,27 @@ do_load() {
 
 # ---- Copying
 
-# send PATH SINCE: talks to `receive` on standard input and output. It first lists the files that have changed since that time,
-# because a change can keep a file's size and mtime, and the inodes of large files. The sync makes the next write to a mapped page
-# change the ctime.
+# send PATH SINCE LAST: talks to `receive` on standard input and output. blocks.pl first gets the files that have changed since that
+# time, because a change can keep a file's size and mtime. The sync makes the next write to a mapped page change the ctime.
 send() {
   sync -f "$1"
   exec 3<&0 4>&1
   if [ -d "$1" ]; then
-    set -- "$1/" '' "$2"
-    list=$(cd "$1" && find . -type f \( -newerct "@$3" -printf 'changed %p\0' , -size +1M -printf '%i %p\0' , \
-      -size +32G -fprint "$scratch/huge" \) 2>/dev/null | base64 -w0)
+    from=$1/ to=
+    find "$from" -type f -newerct "@$2" -printf '%i %n %s %T@ %P\0' 2>/dev/null | perl -e "${blocks:?}" send "$from" "$scratch/excludes"
   else
-    set -- "$(readlink -f "$1")" file
-    list=$(printf 'changed file\0' | base64)
-    find "$1" -size +32G >"$scratch/huge"
-  fi
-  # A database changes scattered pages. For a huge file, the checksums of such small blocks would take too much memory.
-  block=8192
-  [ ! -s "$scratch/huge" ] || block=131072
-  printf '%s\n%s' ${#list} "$list"
-  rsync -aHAXS --numeric-ids --inplace --no-whole-file --block-size=$block --delete --modify-window=-1 --timeout=$stall_seconds \
-    --blocking-io --info=progress2 -e 'sh -c "exec 6<&0; cat <&6 >&4 3<&- & exec cat <&3 4>&-"' -- "$1" "node::stage/$2" >&5 </dev/null
+    from=$(readlink -f "$1") to=file
+    find "$from" -printf '%i %n %s %T@ %f\0' | perl -e "$blocks" send "${from%/*}/" "$scratch/excludes" file
+  fi || return 1
+  [ "$3" = false ] || : >"$scratch/excludes"
+  rsync -aHAXS --numeric-ids --inplace --no-whole-file --delete --modify-window=-1 --from0 --exclude-from="$scratch/excludes" \
+    --timeout=$stall_seconds --blocking-io --info=progress2 -e 'sh -c "exec 6<&0; cat <&6 >&4 3<&- & exec cat <&3 4>&-"' \
+    -- "$from" "node::stage/$to" >&5 </dev/null
 }
 
-# receive STAGE: writes only inside that directory. An old mtime makes rsync compare a file's contents, but rsync would write through
-# a hard link that the source no longer has. A large file that was renamed, as a database's log is, is the base of its new name.
+# receive STAGE: writes only inside that directory.
 receive() {
-  read -r length && head -c "$length" | base64 -d | perl -0 -e '
-    sub outdate { lstat $_[0] and -f _ and (lstat _)[3] > 1 ? unlink $_[0] : utime 1, 1, $_[0] }
-    open INODES, "+>>", $ARGV[1] and seek INODES, 0, 0 and chroot $ARGV[0] and chdir "/" or die "$ARGV[0]: $!\n";
-    chomp(@before = <INODES>);
-    %before = map { split / /, $_, 2 } @before;
-    truncate INODES, 0;
-    while (<STDIN>) {
-      ($key, $path) = /^(\S+) (.*)\0/s;
-      if ($key eq "changed") { outdate $path; next }
-      print INODES;
-      outdate $path if $before{$key} and !lstat $path and rename $before{$key}, $path;
-    }' "$1" "$scratch/inodes-$(printf %s "$1" | sha256sum | cut -c1-16)" || return
+  mkdir -p "$(memory_of "$1")" && perl -e "$blocks" receive "$1" "$(memory_of "$1")" || return
   printf '%s\n' 'log file = /dev/null' 'reverse lookup = no' '[stage]' 'path = /proc/self/fd/7' 'uid = 0' 'gid = 0' 'use chroot = yes' 'numeric ids = yes' \
     'munge symlinks = no' 'read only = no' 'write only = yes' "timeout = $stall_seconds" >"$scratch/rsync.conf"
   rsync --server --daemon --config="$scratch/rsync.conf" . 7<"$1" && sync -f "$1"
@@ -298,12 +298,12 @@ do_pack() {
   if [ -d "$path" ]; then raw tar -cf - -C "$path" .; else raw tar -cf - -C "${path%/*}/" --transform 's|.*|file|' -- "${path##*/}"; fi
 }
 
-# copy PATH SINCE STAGE: both ends on this machine.
+# copy PATH SINCE LAST STAGE: both ends on this machine.
 do_copy() {
   rm -f "$scratch/pipe" "$scratch/code" && mkfifo "$scratch/pipe" || fail "$scratch/pipe could not be made"
   say now "$(date +%s)"
   # shellcheck disable=SC2094 # It is a named pipe.
-  { { (send "$1" "$2") <"$scratch/pipe"; echo $? >"$scratch/code"; } | receive "$3" >"$scratch/pipe"; } 5>&1 2>"$scratch/errors" |
+  { { (send "$1" "$2" "$3") <"$scratch/pipe"; echo $? >"$scratch/code"; } | receive "$4" >"$scratch/pipe"; } 5>&1 2>"$scratch/errors" |
     perl -015 -ne '$| = 1; /^\s*([\d,]+) / and print "skein> copied ", $1 =~ tr/,//dr, "\n"'
   say code "$(cat "$scratch/code")"
 }

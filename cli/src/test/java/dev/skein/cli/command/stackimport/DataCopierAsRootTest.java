@@ -14,10 +14,15 @@ import dev.skein.host.file.FileTree;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -28,6 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("root")
 class DataCopierAsRootTest {
   private static final Path STATES = Path.of("/var/lib/skein-import");
+  private static final int LARGE = 8 << 20;
   private static final Path SCRATCH = Path.of("/run/skein-import");
 
   @TempDir Path top;
@@ -105,7 +111,7 @@ class DataCopierAsRootTest {
 
   @Test
   void aRenamedFileIsTheBaseOfItsNewNameAndIsComparedAgain() throws IOException {
-    var first = Files.writeString(source.resolve("log 1"), "a".repeat(2 << 20));
+    var first = Files.writeString(source.resolve("log 1"), "a".repeat(LARGE));
     var time = Files.getLastModifiedTime(first);
     var copier = copier(source);
     copier.round(false);
@@ -115,7 +121,7 @@ class DataCopierAsRootTest {
       var inode = Files.getAttribute(base, "unix:ino");
 
       var second = Files.move(first, source.resolve("log\n2"));
-      Files.setLastModifiedTime(Files.writeString(second, "b".repeat(2 << 20)), time);
+      Files.setLastModifiedTime(Files.writeString(second, "b".repeat(LARGE)), time);
       Files.writeString(first, "new");
       copier.round(true);
       copier.place();
@@ -124,6 +130,93 @@ class DataCopierAsRootTest {
       assertThat(Files.mismatch(second, target.resolve("log\n2"))).isEqualTo(-1);
       assertThat(target.resolve("log 1")).hasContent("new");
     }
+  }
+
+  @Test
+  void largeFilesArriveWhateverHappensToThemBetweenRounds() throws IOException {
+    var random = new Random(68);
+    var names = List.of("a", "d/b [*]", "d/e/c");
+    Files.createDirectories(source.resolve("d/e"));
+    var copier = copier(source);
+    for (var round = 0; round < 6; round++) {
+      for (var name : names) {
+        change(source.resolve(name), random);
+      }
+      if (round == 2) {
+        Files.createLink(source.resolve("link"), source.resolve("a"));
+      } else if (round == 3) {
+        Files.delete(source.resolve("link"));
+        Files.move(
+            source.resolve("d/e/c"),
+            source.resolve("d/b [*]"),
+            StandardCopyOption.REPLACE_EXISTING);
+      }
+      copier.round(round == 5);
+    }
+    copier.place();
+
+    for (var name : names) {
+      assertThat(Files.mismatch(source.resolve(name), target.resolve(name))).as(name).isEqualTo(-1);
+      assertThat(Files.readAttributes(target.resolve(name), "unix:mode,lastModifiedTime"))
+          .isEqualTo(Files.readAttributes(source.resolve(name), "unix:mode,lastModifiedTime"));
+    }
+    assertThat(target.resolve("link")).doesNotExist();
+  }
+
+  /// Every version has the same mtime, and most have the same size.
+  private static void change(Path path, Random random) throws IOException {
+    try (var file = new RandomAccessFile(path.toFile(), "rw")) {
+      if (file.length() == 0 || random.nextInt(3) == 0) {
+        file.setLength(LARGE - 300_000 + random.nextInt(2 << 20));
+      }
+      for (var write = 0; write < 40; write++) {
+        var bytes = new byte[random.nextInt(100_000)];
+        if (write % 4 != 0) {
+          random.nextBytes(bytes);
+        }
+        file.seek(
+            write == 1
+                ? file.length() - bytes.length
+                : random.nextLong(file.length() - bytes.length));
+        file.write(bytes);
+      }
+    }
+    Files.setLastModifiedTime(path, FileTime.from(Instant.ofEpochSecond(1_000_000, 123_456_789)));
+  }
+
+  @Test
+  void aHugeHoleIsNeitherReadNorWritten() throws IOException {
+    var size = 64L << 30;
+    try (var file = new RandomAccessFile(source.resolve("disk").toFile(), "rw")) {
+      file.seek(size / 2);
+      file.write(7);
+      file.setLength(size);
+    }
+    var copier = copier(source.resolve("disk"));
+    copier.round(false);
+    copier.round(true);
+    copier.place();
+
+    try (var file = new RandomAccessFile(target.toFile(), "r")) {
+      file.seek(size / 2);
+      assertThat(file.read()).isEqualTo(7);
+      assertThat(file.length()).isEqualTo(size);
+    }
+  }
+
+  @Test
+  void aLinkInAnEarlierRoundLeadsNoWriteOutOfTheCopy() throws IOException {
+    var outside = Files.createDirectory(top.resolve("outside"));
+    var link = Files.createSymbolicLink(source.resolve("d"), outside);
+    var copier = copier(source);
+    copier.round(false);
+    Files.delete(link);
+    Files.writeString(Files.createDirectory(link).resolve("large"), "a".repeat(LARGE));
+    copier.round(true);
+    copier.place();
+
+    assertThat(outside).isEmptyDirectory();
+    assertThat(target.resolve("d/large")).hasSize(LARGE);
   }
 
   @Test

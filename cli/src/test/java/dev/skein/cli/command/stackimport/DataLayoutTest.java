@@ -73,7 +73,7 @@ class DataLayoutTest implements DataLayout.Machines {
 
   @Test
   void settingsJoinTheProjectAndDataGetsTheVolumeThatTheOwnFileWouldUse() throws IOException {
-    bind("/srv/shop/nginx.conf", true, "file", 100);
+    bind("/srv/shop/nginx.conf", false, "file", 100);
     bind("/srv/shop/site", false, "directory", 100);
     bind("/srv/shop/site/uploads", true, "directory", 100);
     bind("/srv/shop/films", false, "directory", 1L << 40);
@@ -87,8 +87,52 @@ class DataLayoutTest implements DataLayout.Machines {
   }
 
   @Test
+  void writtenFilesAndThoseOfOtherOwnersGoToVolumes() throws IOException {
+    bind("/srv/shop/app.db", true, "file", 100);
+    bind("/srv/shop/keys", false, "directory", 100);
+    paths.put("/srv/shop/keys", Map.of("kind", "directory", "bytes", "1", "private", "yes"));
+
+    assertThat(copies())
+        .containsExactly(
+            "/srv/shop/app.db VOLUME shop_" + ConvertedStack.shippedName("app.db") + ".file",
+            "/srv/shop/keys VOLUME shop_" + ConvertedStack.shippedName("keys"));
+  }
+
+  @Test
+  void anAnonymousVolumeThatTheWayBackHasNamedIsAnonymousAgain() throws IOException {
+    var name = "a".repeat(64);
+    stack.entry("services", "app").put("volumes", List.of(name + ":/data"));
+    stack.entry("volumes", name).put("external", true);
+    mount(1, "old", name);
+
+    assertThat(copies())
+        .singleElement()
+        .asString()
+        .endsWith(AnonymousVolumes.name("shop_app.1", "/data"));
+    assertThat(stack.file.json())
+        .isEqualTo(
+            JsonParser.parseString(
+                "{services: {app: {volumes: [{type: volume, target: '/data'}]}}, volumes: {}}"));
+  }
+
+  @Test
+  void anAnonymousVolumeOfTwoServicesStaysOne() throws IOException {
+    var name = "a".repeat(64);
+    for (var service : List.of("app", "web")) {
+      stack
+          .entry("services", service)
+          .put("volumes", List.of(new YamlMapping().put("target", "/data")));
+      stack.mounts.add(new Mount(service, 1, "old", name, "", "/data", true));
+    }
+
+    assertThat(copies()).containsExactly("/v/%1$s VOLUME %1$s".formatted(name));
+    assertThat(sources()).containsExactly(name);
+    assertThat(Json.text(stack.file.json(), "volumes." + name + ".name")).isEqualTo(name);
+  }
+
+  @Test
   void otherPathsKeepTheirNamesAndTheNodesOwnAreNotCopied() throws IOException {
-    bind("/srv/shop/app.db", true, "file", 5 << 20);
+    bind("/srv/shop/compose.yaml", false, "file", 1);
     bind("/srv/shopping", true, "directory", 1);
     bind("/var/run/docker.sock", true, "file", 0);
     bind("/mnt/nas", true, "directory", 1);
@@ -96,7 +140,8 @@ class DataLayoutTest implements DataLayout.Machines {
 
     assertThat(copies())
         .containsExactly(
-            "/srv/shop/app.db PATH /srv/shop/app.db", "/srv/shopping PATH /srv/shopping");
+            "/srv/shop/compose.yaml PATH /srv/shop/compose.yaml",
+            "/srv/shopping PATH /srv/shopping");
     assertThat(stack.notes).singleElement().asString().startsWith("/mnt/nas is not copied");
     isNode = true;
     assertThat(copies()).allMatch(copy -> copy.contains(" SAME_PATH "));

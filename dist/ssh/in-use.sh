@@ -45,7 +45,9 @@ services:
     stop_signal: SIGKILL
     restart: always
     ports: ["8070:80"]
-    volumes: [/srv/pages:/www, /www/uploads]
+    volumes: [/srv/pages:/www, /www/uploads, ./visits:/visits]
+    configs: [{source: motto, target: /etc/motto}]
+configs: {motto: {content: "be bold"}}
 COMPOSE
 on 5 'cat >/srv/blog/stack.yaml' <<'COMPOSE'
 version: "3.8"
@@ -65,7 +67,7 @@ configs: {title: {file: ./title}}
 COMPOSE
 on 5 'docker run -d --name bystander -p 8090:80 --stop-signal SIGKILL postgres:17 httpd -f -h /etc
   cd /srv/shop; echo s3cret-token >token; NOTE="it'\''s" docker compose --progress quiet up -d
-  cd /srv/wiki; echo home >/srv/pages/index.html; docker compose --progress quiet up -d
+  cd /srv/wiki; echo home >/srv/pages/index.html; echo 1 >visits; chown 33 visits; docker compose --progress quiet up -d
   docker compose exec -T web sh -c "echo picture >/www/uploads/a; ln /www/uploads/a /www/uploads/b; chown 33 /www/uploads/a"
   docker swarm init --advertise-addr 10.213.0.5; printf s3cret-key | docker secret create key -
   cd /srv/blog; printf +title >title; docker stack deploy -c stack.yaml blog' >/dev/null 2>&1 || fail 'Docker has refused a project'
@@ -88,7 +90,7 @@ says 'Copy /srv/pages' 'Copy anonymous volume /www/uploads of web' 'Nothing was 
 on 5 '[ ! -e /usr/lib/skein ] && [ ! -e /var/lib/skein-import ]' || fail 'a refusal has changed the server'
 
 step 'to another machine: a failed deployment starts the source again'
-echo 'services: {web: {command: [sh, -c, "echo attempt >/www/attempt; exit 1"]}}' >wiki-imported/compose.override.yaml
+echo 'services: {web: {command: [sh, -c, "echo attempt | tee /visits >/www/attempt; exit 1"]}}' >wiki-imported/compose.override.yaml
 refused skein stack import --force --timeout 8s --from $old wiki
 says 'The source was started again.'
 await shows 5:8070 home
@@ -108,11 +110,25 @@ works skein stack import --force --from $old wiki
 says 'Going on with the interrupted import' 'The cluster now runs wiki'
 await shows 1:8070 home
 [ "$(skein exec wiki_web stat -c '%u %h %s' /www/uploads/b)" = '33 2 8' ] || fail 'the anonymous volume has not arrived'
+[ "$(skein exec wiki_web sh -c 'stat -c %u /visits; cat /visits /etc/motto' | paste -sd' ')" = '33 1 be bold' ] || fail 'a file or a config has not arrived'
 on 1 'cat /srv/pages.before-*/attempt && ! test -e /srv/pages/attempt' || fail 'what the failed attempt wrote is lost'
 
-step 'in place: the Swarm stack, with its secret'
-works skein stack import --force --with-secrets --from $old --create-cluster prod blog
-says 'Leave the swarm' 'The cluster now runs blog'
+step 'in place: a failed deployment brings the swarm back'
+mkdir -p blog-imported
+echo 'services: {web: {command: ["false"]}}' >blog-imported/compose.override.yaml
+refused skein stack import --force --with-secrets --timeout 8s --from $old --create-cluster prod blog
+says 'The source was started again.'
+await shows 5:8080 s3cret-key+title+post+draft
+rm blog-imported/compose.override.yaml
+
+step 'in place: the Swarm stack, with its secret, and a project with a written file'
+on 5 'mkdir /srv/tally; cd /srv/tally; echo 7 >count; cat >compose.yaml; docker compose --progress quiet up -d' <<'COMPOSE'
+services:
+  web: {image: "postgres:17", command: [httpd, -f, -h, /www], stop_signal: SIGKILL, ports: ["8071:80"], volumes: [./count:/www/index.html]}
+COMPOSE
+works skein stack import --force --with-secrets --from $old --create-cluster prod blog tally
+says 'Leave the swarm' 'The cluster now runs blog, tally'
+await shows 5:8071 7
 ! grep s3cret said blog-imported/compose.yaml || fail 'it has shown a secret'
 on 5 '! grep -rs s3cret /var/lib/skein-import/blog/plan' || fail 'the plan was left behind'
 await shows 5:8080 s3cret-key+title+post+draft

@@ -20,7 +20,7 @@ refused() {
 # laptop PACKAGES: unpacks the client's archive, and makes its directory the home and the working directory.
 laptop() {
   mkdir "$work/laptop" "$work/laptop/bin"
-  cd "$work/laptop"
+  cd "$work/laptop" || exit
   tar -xf "$1"/skein-*-client.tar.gz
   ssh-keygen -q -t ed25519 -N '' -f key
   cat >config <<CONFIG

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2016 # The machines expand their scripts.
+# shellcheck shell=sh disable=SC2016,SC2154 # The machines expand their scripts, and dist/ssh-test sets the variables.
 # Moves into a server that has Docker, a Swarm, data and ufw, as docs/start/from-swarm.md says, and leaves it again.
 old=ssh://root@10.213.0.5
 

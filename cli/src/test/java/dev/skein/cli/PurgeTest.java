@@ -32,9 +32,10 @@ class PurgeTest {
         PATH=/run/bin:$PATH sh -ec "$0" postrm purge 2>&1
         [ ! -e /var/lib/skein/volumes/db ]
         grep -rl rows /var/lib /mnt || true
-        """;
+        """
+            .formatted(before);
     var postrm = Files.readString(LauncherTest.REPOSITORY.resolve("dist/debian/postrm"));
-    return Programs.output("unshare", "--mount", "sh", "-ec", script.formatted(before), postrm);
+    return Programs.output("unshare", "--mount", "sh", "-ec", script, postrm);
   }
 
   @Test

@@ -26,6 +26,8 @@ public final class ListeningSockets {
   /// The search ends after this many descriptors of one process. Servers listen early.
   private static final int DESCRIPTORS_MAX = 1_024;
 
+  /// A socket that listens.
+  ///
   /// @param protocol `tcp` or `udp`
   /// @param target what a descriptor of the socket links to
   public record Listener(String protocol, InetSocketAddress address, String target) {}

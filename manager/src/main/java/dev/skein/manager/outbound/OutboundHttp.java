@@ -75,6 +75,8 @@ public record OutboundHttp(
     return send(request, _ -> true);
   }
 
+  /// Sends a request.
+  ///
   /// @param readsBody whether the body of an answer with this status is read
   public OutboundAnswer send(HttpRequest request, IntPredicate readsBody)
       throws IOException, InterruptedException, TimeoutException {

@@ -87,7 +87,7 @@ record DestinationCheck(
           .forEach(
               claim ->
                   refusals.add(
-                      "an earlier service %s ran on node %s, and would return there: import to that node with --to"
+                      "an earlier service %s ran on node %s, and would return there: import to that node with --to, and then use \"skein volume move\""
                           .formatted(claim.getService(), other.getDescription().getHostname())));
     }
   }

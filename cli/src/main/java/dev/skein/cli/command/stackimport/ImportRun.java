@@ -207,6 +207,11 @@ final class ImportRun {
       cluster.found();
       cluster.createObjects();
     }
+    if (plan.cluster().isEmpty() && source.isSameAs(node)) {
+      context.announce(
+          "Deploying. For some seconds, %s still reports the stopped source's ports as those of another program."
+              .formatted(node.name()));
+    }
     isDeployed = true;
     for (var folder : folders()) {
       if (!cluster.deploy(folder, timeout)) {

@@ -27,16 +27,6 @@ record WayBack(ImportPlan plan, DaemonAddress.Ssh source) {
       fi
       """;
 
-  /// Swarm starts its tasks after its commands have returned.
-  private static final String TASKS =
-      """
-      deadline=$(($(date +%%s) + 120))
-      while docker service ls --format '{{.Name}} {{.Replicas}}' | awk -F '[/ ]' '$2 != $3 { print $1 }' | grep -qxF %s; do
-        [ "$(date +%%s)" -lt $deadline ] || { result='The source was started again, but lacks tasks after 120 s: see "docker service ls".' && break; }
-        sleep 1
-      done
-      """;
-
   /// The import's directory on Docker's machine.
   String directory() {
     return "/var/lib/skein-import/" + plan.names().getFirst();
@@ -46,13 +36,14 @@ record WayBack(ImportPlan plan, DaemonAddress.Ssh source) {
   String script() {
     var text = new StringBuilder();
     text.append(
-            "#!/bin/sh\n"
-                + "# Starts in Docker what skein stack import has stopped, with the data that it"
-                + " had then.\n")
-        .append(
-            "set -e\n"
-                + "export DOCKER_HOST=unix:///var/run/docker.sock PATH=$PATH:/usr/sbin:/snap/bin\n")
-        .append("cd " + directory() + "\n")
+            """
+            #!/bin/sh
+            # Starts in Docker what skein stack import has stopped, with the data that it had then.
+            set -e
+            export DOCKER_HOST=unix:///var/run/docker.sock PATH=$PATH:/usr/sbin:/snap/bin
+            cd %s
+            """
+                .formatted(directory()))
         .append(plan.leavesSwarm() ? SWARM : "")
         .append("rm -f phase plan\ncode=0 result='The source was started again.'\n");
     plan.starts()
@@ -64,7 +55,16 @@ record WayBack(ImportPlan plan, DaemonAddress.Ssh source) {
             .flatMap(words -> Stream.of("-e", words.getLast().replaceFirst("=[0-9]+$", "")))
             .toList();
     if (!services.isEmpty()) {
-      text.append(TASKS.formatted(ImportHost.line(services)));
+      // Swarm starts its tasks after its commands have returned.
+      text.append(
+          """
+          deadline=$(($(date +%%s) + 120))
+          while docker service ls --format '{{.Name}} {{.Replicas}}' | awk -F '[/ ]' '$2 != $3 { print $1 }' | grep -qxF %s; do
+            [ "$(date +%%s)" -lt $deadline ] || { result='The source was started again, but lacks tasks after 120 s: see "docker service ls".' && break; }
+            sleep 1
+          done
+          """
+              .formatted(ImportHost.line(services)));
     }
     return text.append("[ $code != 0 ] || echo \"$result\"\nexit $code\n").toString();
   }

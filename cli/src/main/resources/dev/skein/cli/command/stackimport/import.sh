@@ -257,7 +257,7 @@ do_load() {
 # send PATH SINCE LAST: talks to `receive` on standard input and output. blocks.pl first gets the files that have changed since that
 # time, because a change can keep a file's size and mtime. The sync makes the next write to a mapped page change the ctime.
 send() {
-  sync -f "$1"
+  [ "$3" = true ] || sync -f "$1"
   exec 3<&0 4>&1
   if [ -d "$1" ]; then
     from=$1/ to=

@@ -198,7 +198,8 @@ final class SshLogins {
   /// Ends the sessions and the discarded logins, and leaves the other logins to later commands.
   synchronized void release() {
     for (Login login : logins) {
-      login.sessions.forEach(Process::destroy);
+      // The streams stay open, so that their readers meet the end and no error.
+      login.sessions.forEach(session -> session.toHandle().destroy());
       try {
         for (String ends : login.forwards) {
           var _ = SshCommands.askMaster(login.control, END_MILLIS, "", "-Ocancel", ends);

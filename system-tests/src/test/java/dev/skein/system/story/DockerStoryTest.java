@@ -248,13 +248,16 @@ final class DockerStoryTest {
     assertThat(user.run("far/docker ps").failed().err()).contains("Docker is not installed");
 
     // Neither side keeps a process for a stream that was interrupted.
-    user.run(
-            """
-            skein -H ssh://root@node%s events --since 1h >events 2>errors &
-            until [ -s events ]; do sleep 0.1; done; kill $!; wait $!; [ ! -s errors ]
-            """
-                .formatted(socket))
-        .ok();
+    // The signal comes while the client still reads the earlier events.
+    for (int attempt = 0; attempt < 3; attempt++) {
+      user.run(
+              """
+              rm -f events; skein -H ssh://root@node%s events --since 1h >events 2>errors &
+              until [ -s events ]; do :; done; kill $!; wait $!; ! grep '' errors
+              """
+                  .formatted(socket))
+          .ok();
+    }
     Await.soon(
         "ssh and dial-stdio have ended",
         () ->

@@ -73,6 +73,8 @@ public final class StackImportCommand {
     }
   }
 
+  /// Declares the command.
+  ///
   /// @param stacks gives the commands below `skein stack`
   public static Leaf leaf(Supplier<Command.Group> stacks) {
     return Leaf.of(

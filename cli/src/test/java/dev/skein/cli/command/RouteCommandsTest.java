@@ -22,12 +22,24 @@ class RouteCommandsTest {
 
       assertThat(skein.run("route", "ls").out().replaceAll("  +", "|").lines())
           .containsExactly(
-              "ROUTE|SERVICE|REPLICAS|CERTIFICATE|GUARD",
-              "a.test|web|0/0|off|",
-              "b.test/api|api|2/3|internal, until 2027-03-26|");
+              "ROUTE|SERVICE|REPLICAS|CERTIFICATE",
+              "a.test|web|0/0|off",
+              "b.test/api|api|2/3|internal, until 2027-03-26");
       assertThat(skein.run("route", "ls", "-q").out()).isEqualTo("a.test\nb.test/api\n");
       assertThat(skein.run("route", "ls", "--format", "{{.URL}}{{.Problem}}").out().lines())
           .containsExactly("x\\u001b[2J", "https://b.test/api");
+    }
+  }
+
+  @Test
+  void guardsGetAColumn() throws IOException {
+    try (var skein = new CommandLineFixture()) {
+      skein.on(
+          "GET /skein/v1/routes",
+          ROUTES.replace("\"off\",", "\"off\", \"Guards\": [\"password\"],"));
+
+      assertThat(skein.run("route", "ls").out().replaceAll("  +", "|").lines())
+          .startsWith("ROUTE|SERVICE|REPLICAS|CERTIFICATE|GUARD", "a.test|web|0/0|off|password");
     }
   }
 

@@ -65,7 +65,7 @@ public final class RouteCommands {
             .column("Service", RouteSummary::getServiceName)
             .column("Replicas", RouteCommands::replicas)
             .column("Certificate", RouteSummary::getCertificate)
-            .column("Guard", RouteCommands::guard)
+            .optionalColumn("Guard", RouteCommands::guard)
             .field("URL", RouteSummary::getUrl)
             .field("Problem", RouteSummary::getProblem)
             .field("Problems", route -> String.join(" ", problems(route)))

@@ -17,7 +17,9 @@ import java.net.Socket;
 import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -38,6 +40,9 @@ final class MigrationAsRootTest {
   private AttachRequest request;
   private StandIn guest;
   private int migrations;
+
+  /// They stay open: a program that a repair starts may hold a closed socket's port for a moment.
+  private final Map<List<?>, ServerSocketChannel> listeners = new HashMap<>();
 
   private record Connection(Socket client, Socket server) implements AutoCloseable {
     /// Sends several full segments each way.
@@ -181,12 +186,16 @@ final class MigrationAsRootTest {
 
   private Connection connect(Namespace from, String address, int port, Namespace to, int target)
       throws IOException {
-    try (var listener =
-        to.call(() -> ServerSocketChannel.open().bind(new InetSocketAddress(target)))) {
-      var client = from.call(() -> SocketChannel.open().socket());
-      client.connect(new InetSocketAddress(address, port), Hosts.PATIENCE_MILLIS);
-      return hosts.closeLater(new Connection(client, listener.accept().socket()));
+    var key = List.of(to.file(), target);
+    if (!listeners.containsKey(key)) {
+      listeners.put(
+          key,
+          hosts.closeLater(
+              to.call(() -> ServerSocketChannel.open().bind(new InetSocketAddress(target)))));
     }
+    var client = from.call(() -> SocketChannel.open().socket());
+    client.connect(new InetSocketAddress(address, port), Hosts.PATIENCE_MILLIS);
+    return hosts.closeLater(new Connection(client, listeners.get(key).accept().socket()));
   }
 
   private static void requireOpen(List<Connection> connections) throws IOException {

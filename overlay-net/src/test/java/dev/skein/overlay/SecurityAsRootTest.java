@@ -22,8 +22,10 @@ import java.nio.ByteBuffer;
 import java.nio.channels.DatagramChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
+import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -34,6 +36,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 final class SecurityAsRootTest {
 
   @RegisterExtension final Hosts hosts = new Hosts();
+
+  /// They stay open: a program that a repair starts may hold a closed socket's port for a moment.
+  private final Map<Namespace, DatagramChannel> listeners = new HashMap<>();
 
   @Test
   void aCaptureShowsThePlainNetworkButNotTheEncryptedOne() throws IOException {
@@ -227,7 +232,14 @@ final class SecurityAsRootTest {
     var vxlanAndEthernet = "08000000%06x000242%s0200000000070800".formatted(vni, hexAddress);
     var toPort81 = "005100510009000000";
     var packet = HexFormat.of().parseHex(vxlanAndEthernet + header.formatted(checksum) + toPort81);
-    try (var listener = task.call(() -> DatagramChannel.open().bind(new InetSocketAddress(81)))) {
+    if (!listeners.containsKey(task)) {
+      listeners.put(
+          task,
+          hosts.closeLater(
+              task.call(() -> DatagramChannel.open().bind(new InetSocketAddress(81)))));
+    }
+    var listener = listeners.get(task);
+    try {
       hosts.flow(from, "192.0.2.1", 4789).write(ByteBuffer.wrap(packet));
       listener.socket().setSoTimeout(200);
       listener.socket().receive(new DatagramPacket(new byte[1], 1));

@@ -24,6 +24,7 @@ import dev.skein.cli.dev.NodeIsolation;
 import dev.skein.cli.format.Json;
 import dev.skein.testcluster.HttpConnection;
 import dev.skein.worker.sandbox.Sandbox;
+import dev.skein.worker.stats.OutlookSampler;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -221,8 +222,13 @@ final class Gate {
       TestLab lab, Iterator<Step> steps, Load load, MeshProbe mesh, FrontDoor door)
       throws InterruptedException {
     var random = new Random(seed);
+    var clocksSampledAt = System.nanoTime();
     while (!aborted && steps.hasNext()) {
       var step = steps.next();
+      if (step.row().expects() instanceof Expectation.Raises) {
+        // A node that dies before its next sample would keep the one of a wrong clock.
+        LockSupport.parkNanos(clocksSampledAt - System.nanoTime());
+      }
       runRow(
           step.row(),
           load,
@@ -232,6 +238,9 @@ final class Gate {
               inject(lab, step, load, calls, alerts, random);
             }
           });
+      if (step.row().fault().startsWith("clock.")) {
+        clocksSampledAt = System.nanoTime() + OutlookSampler.PERIOD.plusSeconds(5).toNanos();
+      }
     }
   }
 

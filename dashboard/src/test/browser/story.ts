@@ -311,13 +311,18 @@ async function outlivesTheQuorum(): Promise<void> {
   await shows(tab.page, /m[23] leads/);
 }
 
-/** The times show what a step costs, and the last line where a failure came from. */
+/** Only a run that passes prints what its steps cost, so that a report of a failure begins with the cause. */
+const times: string[] = [];
+
 async function step<T>(name: string, run: () => Promise<T>): Promise<T> {
   const began = performance.now();
   try {
     return await run();
+  } catch (failure) {
+    console.error(`${name} has failed after ${Math.round(performance.now() - began)} ms: ${String(failure)}`);
+    throw failure;
   } finally {
-    console.log(`${name}: ${Math.round(performance.now() - began)} ms`);
+    times.push(`${name}: ${Math.round(performance.now() - began)} ms`);
   }
 }
 
@@ -353,6 +358,7 @@ try {
     outlivesTheQuorum,
   ];
   for (const each of steps) await step(each.name, () => each(tab));
+  console.log(times.join("\n"));
 } catch (failure) {
   for (const [index, page] of browser
     .contexts()

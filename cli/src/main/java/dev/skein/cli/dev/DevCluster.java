@@ -364,7 +364,7 @@ public final class DevCluster {
         });
   }
 
-  private static String lastLines(Path log) throws IOException {
+  static String lastLines(Path log) throws IOException {
     var lines = Files.readAllLines(log);
     return String.join("\n", lines.subList(Math.max(0, lines.size() - 5), lines.size()));
   }

@@ -72,7 +72,8 @@ record NodeContainerd(DevNode node) {
     if (!Polling.until(START, () -> Files.exists(socket()) || !process().runs())
         || !process().runs()) {
       throw new IOException(
-          "%s's containerd does not start; its log: %s".formatted(node.name(), process().log()));
+          "%s's containerd does not start; its log: %s\n%s"
+              .formatted(node.name(), process().log(), DevCluster.lastLines(process().log())));
     }
   }
 

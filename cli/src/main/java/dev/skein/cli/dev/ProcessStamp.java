@@ -3,6 +3,8 @@ package dev.skein.cli.dev;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.common.file.AtomicFile;
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessStat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -10,22 +12,31 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Optional;
 
-/// Names a process in a file as `PID START`, which a later process with that id does not match.
+/// Names a process in a file as `PID TICKS@BOOT`, which a later process with that id does not
+/// match. The start counts from the boot, so setting the machine's clock does not change a stamp.
 public final class ProcessStamp {
   private ProcessStamp() {}
 
   /// The stamp of a running process.
-  public static String of(ProcessHandle process) {
+  public static String of(ProcessHandle process) throws IOException {
+    var ticks = ProcFs.stat(process.pid()).map(ProcessStat::startTicks).orElse(0L);
+    return process.pid() + " " + ticks + "@" + ProcFs.bootId();
+  }
+
+  /// Releases up to 181af078 have the start's date, in milliseconds.
+  private static String withDate(ProcessHandle process) {
     return process.pid()
         + " "
         + process.info().startInstant().map(Instant::toEpochMilli).orElse(0L);
   }
 
   /// The process with this stamp, if it still exists.
-  public static Optional<ProcessHandle> find(String stamp) {
+  public static Optional<ProcessHandle> find(String stamp) throws IOException {
     var words = stamp.split(" ", -1);
-    return words.length == 2
-        ? ProcessHandle.of(Long.parseLong(words[0])).filter(process -> of(process).equals(stamp))
+    var process =
+        words.length == 2 ? ProcessHandle.of(Long.parseLong(words[0])).orElse(null) : null;
+    return process != null && (stamp.equals(of(process)) || stamp.equals(withDate(process)))
+        ? Optional.of(process)
         : Optional.empty();
   }
 

@@ -137,17 +137,19 @@ final class ExecService extends ExecGrpc.ExecImplBase {
     /// Never stops reading, so that it notices the end of the call.
     void serve(String invitation) {
       var threads = Executors.newVirtualThreadPerTaskExecutor();
+      var inOrder = Executors.newSingleThreadExecutor(Thread.ofVirtual().factory());
       try {
-        send(ExecOutput.newBuilder().setInvitation(invitation).build());
+        send(ExecOutput.newBuilder().setInvitation(invitation).setKeepsOrder(true).build());
         for (var next = call.read(); next != null; next = call.read()) {
           var input = next;
-          var _ = threads.submit(() -> handle(input));
+          var _ = (input.hasStdin() ? inOrder : threads).submit(() -> handle(input));
         }
       } catch (StatusException | InterruptedException e) {
         LOG.debug("a command's call has ended", e);
       } finally {
         call.cancel("the command has ended", null);
         threads.shutdownNow();
+        inOrder.shutdownNow();
       }
     }
 

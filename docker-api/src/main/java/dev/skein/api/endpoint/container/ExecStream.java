@@ -41,8 +41,8 @@ final class ExecStream {
   /// How long a resize waits for a command that is being started.
   private static final int LAUNCH_SECONDS = 10;
 
-  /// The least size of an upload's parts, each of which waits for the node's response. This size is
-  /// fast, and still too small to delay the heartbeats on the same connection.
+  /// The least size of an upload's parts, each of which waits for a response. This size is fast,
+  /// and still too small to delay the heartbeats on the same connection.
   private static final int COPY_PART_BYTES = 256 << 10;
 
   private final ExecBlockingV2Stub stub;

@@ -240,7 +240,14 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
       this.call = call;
       call.disableAutoRequest();
       call.setOnCancelHandler(this::onCompleted);
+      call.setOnReadyHandler(this::onReady);
       call.request(1);
+    }
+
+    private void onReady() {
+      if (run != null) {
+        run.answerInput();
+      }
     }
 
     @Override
@@ -250,7 +257,7 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
         return;
       }
       var invited = runs.get(output.getInvitation());
-      if (invited != null && invited.isOn(nodeId) && invited.accept(call)) {
+      if (invited != null && invited.isOn(nodeId) && invited.accept(call, output.getKeepsOrder())) {
         run = invited;
       } else {
         onCompleted();

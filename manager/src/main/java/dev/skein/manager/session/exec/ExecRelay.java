@@ -1,7 +1,5 @@
 package dev.skein.manager.session.exec;
 
-import static java.util.Objects.requireNonNull;
-
 import com.google.protobuf.Empty;
 import dev.skein.proto.v1.ExecInput;
 import dev.skein.proto.v1.ExecOutput;
@@ -12,15 +10,15 @@ import io.grpc.stub.StreamObserver;
 import org.jspecify.annotations.Nullable;
 
 /// One command between a client and a node. It holds at most one message in each direction: the
-/// node's next one is read when the client is ready, and input is answered when the node has taken
-/// it. Thread-safe; never blocks.
+/// node's next one is read when the client is ready, and input is answered when the node has room
+/// for more. Thread-safe; never blocks.
 final class ExecRelay {
   static final Status NOT_RUNNING = Status.NOT_FOUND.withDescription("the command does not run");
 
   private static final int FAILURE_CHARS_MAX = 1024;
 
-  /// How much input a node may claim to have taken while it still waits here, in messages.
-  private static final int UNREAD_MAX = 8;
+  /// How many parts of a copy may be on their way, so that no part waits for a round trip.
+  static final int COPY_PARTS_MAX = 4;
 
   private final ExecRun request;
   private final String nodeId;
@@ -28,7 +26,8 @@ final class ExecRelay {
   private final Runnable ended;
   private @Nullable ServerCallStreamObserver<ExecInput> node;
   private @Nullable StreamObserver<Empty> waitingInput;
-  private int unread;
+  private int untaken;
+  private int untakenMax = 1;
   private boolean reading;
   private boolean over;
 
@@ -51,11 +50,12 @@ final class ExecRelay {
   }
 
   /// Tells the node what to run; false if it is too late, or has called already.
-  synchronized boolean accept(ServerCallStreamObserver<ExecInput> call) {
+  synchronized boolean accept(ServerCallStreamObserver<ExecInput> call, boolean keepsOrder) {
     if (over || node != null) {
       return false;
     }
     node = call;
+    untakenMax = keepsOrder && request.hasCopy() ? COPY_PARTS_MAX : 1;
     call.onNext(ExecInput.newBuilder().setRun(request).build());
     readNext();
     return true;
@@ -82,7 +82,10 @@ final class ExecRelay {
     reading = false;
     switch (output.getOutputCase()) {
       case STARTED, STDOUT, STDERR -> client.onNext(output);
-      case TAKEN -> answerInput();
+      case TAKEN -> {
+        untaken = Math.max(0, untaken - 1);
+        answerInput();
+      }
       case EXIT_CODE -> {
         client.onNext(output);
         end(Status.OK);
@@ -101,7 +104,9 @@ final class ExecRelay {
       sender.onError(NOT_RUNNING.asException());
     } else if (input.hasStdin() && waitingInput == null) {
       waitingInput = sender;
+      untaken++;
       node.onNext(input);
+      answerInput();
     } else if (input.hasSize() && node.isReady()) {
       node.onNext(input);
       answer(sender);
@@ -113,13 +118,12 @@ final class ExecRelay {
     }
   }
 
-  private void answerInput() {
-    unread = requireNonNull(node).isReady() ? 0 : unread + 1;
-    if (unread > UNREAD_MAX) {
-      fail("the task's node does not read its input");
-    } else if (waitingInput != null) {
-      answer(waitingInput);
+  /// Lets the client send more, unless earlier input waits at the node or still waits here.
+  synchronized void answerInput() {
+    var sender = waitingInput;
+    if (!over && sender != null && untaken < untakenMax && node != null && node.isReady()) {
       waitingInput = null;
+      answer(sender);
     }
   }
 

@@ -7,11 +7,13 @@ import com.google.protobuf.ByteString;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.model.access.Principals;
+import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.ExecGrpc;
 import dev.skein.proto.v1.ExecInput;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.ExecRelayGrpc;
 import dev.skein.proto.v1.ExecRun;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ChangeSets;
 import io.grpc.Context;
@@ -29,18 +31,23 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Everything runs on the test's thread, so a call's effects are complete when it returns.
 @Timeout(120)
 final class ExecBrokerTest {
   private static final ExecOutput SOME =
       ExecOutput.newBuilder().setStdout(ByteString.copyFromUtf8("x")).build();
+
+  private static final ExecOutput TAKEN = ExecOutput.newBuilder().setTaken(true).build();
 
   private final World world = new World();
   private final List<String> invited = new ArrayList<>();
@@ -129,6 +136,59 @@ final class ExecBrokerTest {
         .isInstanceOf(TimeoutException.class);
     client.read();
     assertThat(node.write(SOME)).isTrue();
+  }
+
+  /// The node of a copy into the task, after it has read its command.
+  private BlockingClientCall<ExecOutput, ExecInput> nodeOfACopy(boolean keepsOrder)
+      throws Exception {
+    var node = world.state().node("a").toBuilder();
+    node.getDescriptionBuilder().setFeatureLevel(Feature.FEATURE_PROJECTS_VALUE);
+    world.change(ChangeSets.update(node.build()));
+    var copy = CopyRequest.newBuilder().setVolume("v").setNode("a").setInward(true);
+    client =
+        ExecGrpc.newBlockingV2Stub(channel)
+            .run(ExecRun.newBuilder().setId("copy").setCopy(copy).build());
+    caller = "a";
+    var call = ExecRelayGrpc.newBlockingV2Stub(channel).serve();
+    call.write(ExecOutput.newBuilder().setInvitation("copy").setKeepsOrder(keepsOrder).build());
+    assertThat(call.read().hasRun()).isTrue();
+    return call;
+  }
+
+  private Future<?> sendPart() {
+    var part = ExecInput.newBuilder().setId("copy").setStdin(SOME.getStdout());
+    return ExecGrpc.newFutureStub(channel).send(part.build());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void severalPartsOfACopyAreOnTheirWayOnlyToANodeThatKeepsTheirOrder(boolean keepsOrder)
+      throws Exception {
+    var node = nodeOfACopy(keepsOrder);
+    for (var i = 1; i < (keepsOrder ? ExecRelay.COPY_PARTS_MAX : 1); i++) {
+      var part = sendPart();
+      node.read();
+      part.get(1, TimeUnit.MINUTES);
+    }
+    var last = sendPart();
+    node.read();
+    assertThat(last).isNotDone();
+
+    node.write(TAKEN);
+
+    last.get(1, TimeUnit.MINUTES);
+  }
+
+  @Test
+  void inputWaitsForANodeThatClaimsToHaveTakenWhatItHasNotRead() throws Exception {
+    var node = nodeOfACopy(true);
+    var part = sendPart();
+    node.write(TAKEN);
+    assertThat(part).isNotDone();
+
+    node.read();
+
+    part.get(1, TimeUnit.MINUTES);
   }
 
   @Test

@@ -18,6 +18,7 @@ use Time::HiRes ();
 use constant {
     LARGE         => 8 << 20,
     CHUNK         => 1 << 20,
+    READERS       => 4,
     BLOCKS_MAX    => 4 << 20,
     DIGEST        => 16,
     SEEK_DATA     => 3,
@@ -30,9 +31,11 @@ use constant {
 my ($role, $root, $place, $name) = @ARGV;
 my ($progress, $spoken, $sent) = (undef, time, 0);
 my $read;
+$SIG{CHLD} = 'IGNORE';
 $SIG{ALRM} = sub { die "no data has moved for ${\STALL_SECONDS} seconds\n" };
 
-sub put { print pack 'N/a', pack '(N/a)*', @_ or die "the connection broke\n" }
+sub message { pack 'N/a', pack '(N/a)*', @_ }
+sub put     { print message @_ or die "the connection broke\n" }
 
 sub put_now {
     put @_;
@@ -65,7 +68,6 @@ sub hole { $holes{ $_[0] } //= md5("\0" x $_[0]) x (CHUNK / $_[0]) }
 # Returns a chunk's digests, and its bytes unless it is a hole. Zeros follow the end of the file.
 sub chunk {
     my ($file, $size, $index, $block) = @_;
-    show_life;
     my $at   = $index * CHUNK;
     my $data = sysseek $file, $at, SEEK_DATA;
     return hole $block if defined $data ? $data >= $at + CHUNK : $! == ENXIO;
@@ -75,31 +77,60 @@ sub chunk {
     return join('', map { md5 substr $bytes, $_ * $block, $block } 0 .. CHUNK / $block - 1), $bytes;
 }
 
+# The messages for the blocks of a chunk that differ from the receiver's.
+sub changes {
+    my ($file, $size, $index, $block, $theirs) = @_;
+    my $count = CHUNK / $block;
+    my ($digests, $bytes) = chunk $file, $size, $index, $block;
+    my $old = substr $$theirs, $index * $count * DIGEST, $count * DIGEST;
+    return '' if $digests eq $old;
+    $bytes //= "\0" x CHUNK;
+    return join '', map {
+        my $digest = substr $digests, $_ * DIGEST, DIGEST;
+        $digest eq substr($old, $_ * DIGEST, DIGEST) ? () : message 'block', $index * $count + $_, $digest, substr $bytes, $_ * $block, $block;
+    } 0 .. $count - 1;
+}
+
+# One process hashes more slowly than a disk reads, so several take the chunks in turns. They give way to the machine's own work.
+sub start_reader {
+    my ($first, $file, $size, $block, $theirs) = @_;
+    pipe my $from, my $to or die "no pipe can be made: $!\n";
+    return $from if fork // die "no process can be started: $!\n";
+    close $from;
+    setpriority 0, 0, 10;
+    for (my $index = $first; $index < chunks $size; $index += READERS) {
+        print $to pack 'N/a', changes $file, $size, $index, $block, $theirs and $to->flush or last;
+    }
+    POSIX::_exit 0;
+}
+
+sub read_all {
+    my ($handle, $length, $otherwise) = @_;
+    my $bytes = '';
+    sysread $handle, $bytes, $length - length $bytes, length $bytes or die "$otherwise\n" while length $bytes < $length;
+    return $bytes;
+}
+
 # Returns false if the file is left to rsync.
 sub send_file {
     my ($path, $inode, $mtime) = @_;
-    sysopen my $file, "/$path", O_RDONLY | O_NOFOLLOW | O_NONBLOCK or return;
-    return unless -f $file;
+    my @files;
+    sysopen $files[$_], "/$path", O_RDONLY | O_NOFOLLOW | O_NONBLOCK and -f $files[$_] or return for 0 .. READERS - 1;
     my ($size, $block) = (-s _ || 0, 8192);
     $block *= 2 while $size / $block > BLOCKS_MAX && $block < CHUNK;
     put_now 'file', $name // $path, $inode, $size, $block;
     my ($answer, $theirs) = take;
     return if $answer ne 'digests';
-    my $count = CHUNK / $block;
+    my @readers = map { start_reader $_, $files[$_], $size, $block, \$theirs } 0 .. READERS - 1;
     for my $index (0 .. chunks($size) - 1) {
-        my ($digests, $bytes) = chunk $file, $size, $index, $block;
-        my $old = substr $theirs, $index * $count * DIGEST, $count * DIGEST;
-        next if $digests eq $old;
-        $bytes //= "\0" x CHUNK;
-        for (0 .. $count - 1) {
-            my $digest = substr $digests, $_ * DIGEST, DIGEST;
-            next if $digest eq substr $old, $_ * DIGEST, DIGEST;
-            put 'block', $index * $count + $_, $digest, substr $bytes, $_ * $block, $block;
-            $sent += $block;
-        }
+        show_life;
+        my ($reader, $failure) = ($readers[ $index % READERS ], "$path was not read to its end");
+        my $messages = read_all $reader, unpack('N', read_all $reader, 4, $failure), $failure;
+        print $messages or die "the connection broke\n";
+        $sent += length $messages;
     }
     put 'close', $mtime;
-    return (stat $file)[10];
+    return (stat $files[0])[10];
 }
 
 # EXCLUDES gets rsync's patterns for the files that will probably have changed again when rsync looks at them.
@@ -108,11 +139,7 @@ sub send_all {
     chroot $root and chdir '/' or die "$root: $!\n";
 
     # What follows the last answer belongs to rsync.
-    $read = sub {
-        my $bytes = '';
-        sysread $answers, $bytes, $_[0] - length $bytes, length $bytes or die "the connection broke\n" while length $bytes < $_[0];
-        return $bytes;
-    };
+    $read = sub { read_all $answers, $_[0], 'the connection broke' };
     my $excluded = 0;
     local $/ = "\0";
     while (my $line = <STDIN>) {
@@ -183,7 +210,10 @@ sub receive_file {
     if (($known // '') ne identity $file, $block) {
         my $present = -s $file || 0;
         $digests = '';
-        $digests .= (chunk $file, $present, $_, $block)[0] for 0 .. chunks($present) - 1;
+        for (0 .. chunks($present) - 1) {
+            show_life;
+            $digests .= (chunk $file, $present, $_, $block)[0];
+        }
     }
     my $length = chunks($size) * length hole $block;
     $digests .= hole $block while length $digests < $length;

@@ -11,6 +11,7 @@ import dev.skein.cli.command.stackimport.ImportPlan.Place;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Interrupts;
 import dev.skein.host.file.FileTree;
+import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /// `import.sh` and the real rsync, on this machine.
@@ -217,6 +219,22 @@ class DataCopierAsRootTest {
 
     assertThat(outside).isEmptyDirectory();
     assertThat(target.resolve("d/large")).hasSize(LARGE);
+  }
+
+  @Test
+  @Timeout(120)
+  void aDiskThatFillsUpInALargeFileEndsTheRoundAndIsNamed() throws IOException {
+    Files.writeString(source.resolve("large"), "a".repeat(4 * LARGE));
+    var disk = Files.createDirectory(top.resolve("disk"));
+    target = disk.resolve("data");
+    Programs.output("mount", "-t", "tmpfs", "-o", "size=2m", "small", disk.toString());
+    try {
+      var copier = copier(source);
+
+      assertThatThrownBy(() -> copier.round(false)).hasMessageContaining("No space left");
+    } finally {
+      Programs.output("umount", "--lazy", disk.toString());
+    }
   }
 
   @Test

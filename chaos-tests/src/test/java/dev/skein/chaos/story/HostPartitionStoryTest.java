@@ -96,14 +96,19 @@ class HostPartitionStoryTest {
           .contains("reset at w1 has ended")
           .doesNotContain("skipped", "failed");
       assertThat(tables(worker)).doesNotContain("skein_fault");
+      // The worker flaps now, and so gets no replica that can run elsewhere.
+      var create = "service create --detach --name victim --constraint node.hostname==w1 --process";
+      skein(manager, (create + " -- sleep 1000").split(" ")).ok();
       // These would also hit the job of an earlier fault that ends late, so each has its own run.
       for (var fault : List.of("task.hang, for: 2s", "task.kill", "crash, for: 3s")) {
+        Await.soon("a task runs on the worker", () -> assertThat(worker.tasks()).isNotEmpty());
         var alone = experiment("{at: 1s, target: worker, fault: %s}".formatted(fault));
         var told = fault.replaceFirst(",.*", "") + " at w1";
         assertThat(skein(manager, "chaos", "run", alone).ok().text())
             .contains("PASSED", fault.contains("for:") ? told + " has ended" : told)
             .doesNotContain("skipped", "failed");
       }
+      skein(manager, "service", "rm", "victim").ok();
       assertThat(skein(manager, "service", "ls", "-q").ok().text()).isEmpty();
     }
   }

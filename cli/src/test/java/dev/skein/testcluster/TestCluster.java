@@ -189,6 +189,13 @@ public final class TestCluster
     return newNode(name);
   }
 
+  /// Removes a node with all that it has made on the machine, and keeps its log.
+  public void remove(TestNode node) throws Exception {
+    DaemonLogs.save();
+    node.remove();
+    all.remove(node);
+  }
+
   /// The directory with all nodes' directories.
   public Path directory() {
     return Objects.requireNonNull(root, "the cluster was not started");

@@ -102,10 +102,14 @@ final class ReleasedDataStoryTest {
     }
   }
 
+  /// A later test has a node with the same id, and so with the same cgroups and files of runc.
   @AfterEach
-  void killTheNodes() throws Exception {
+  void removeTheNodes() throws Exception {
     for (var node : started) {
       node.killAll();
+    }
+    for (var node : started) {
+      CLUSTER.remove(node);
     }
   }
 

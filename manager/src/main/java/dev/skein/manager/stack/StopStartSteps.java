@@ -97,6 +97,8 @@ final class StopStartSteps {
         dependencies.put(each.getSpec().getName(), each.getDependsOnList());
       }
     }
+    answer.setHaveStopped(
+        request.getWatch() && chosen.values().stream().noneMatch(it -> it.getOrder().getStop()));
     for (var service : chosen.values()) {
       if (request.getWatch() && service.getOrder().getStop()) {
         // A restart is not done when its services have stopped.

@@ -96,6 +96,22 @@ final class StopStartStepsTest extends StackWorld {
   }
 
   @Test
+  void aWatcherLearnsOfAStopThatItHasMissed() throws Rejection {
+    depend("web", "db", DEPENDENCY_CONDITION_STARTED);
+    deployed();
+    var watch =
+        StopStartRequest.newBuilder().setStack("shop").setStart(true).setWatch(true).build();
+
+    order(StopStartRequest.newBuilder().setRestart(true));
+    var early = new StopStartSteps(ReadScope.all(world.state()), watch, world.now());
+    world.passWorking(ofSeconds(20));
+    var late = new StopStartSteps(ReadScope.all(world.state()), watch, world.now());
+
+    assertThat(early.answer().getHaveStopped()).isFalse();
+    assertThat(late.answer().getHaveStopped()).isTrue();
+  }
+
+  @Test
   void aLaterStopEndsARestart() throws Rejection {
     depend("web", "db", DEPENDENCY_CONDITION_STARTED);
     deployed();

@@ -101,6 +101,13 @@ public final class StopStartCommands {
       request.clearRerun();
       open.clear();
       poller.answer().getWarningsList().forEach(context::warn);
+      if (poller.answer().getHaveStopped()) {
+        // The leader may have stopped and started a service between two requests.
+        poller.answer().getServicesList().stream()
+            .map(service -> UserText.oneLine(service.getName() + ": stopped"))
+            .filter(shown::add)
+            .forEachOrdered(context::announce);
+      }
       for (var service : poller.answer().getServicesList()) {
         var isDone = service.getState() == StackServiceState.STACK_SERVICE_STATE_DONE;
         var usual = isDone ? "started" : "waits for its tasks to be healthy";

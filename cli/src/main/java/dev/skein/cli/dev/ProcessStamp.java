@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.skein.common.file.AtomicFile;
 import dev.skein.host.process.ProcFs;
-import dev.skein.host.process.ProcessStat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -19,11 +18,13 @@ public final class ProcessStamp {
 
   /// The stamp of a running process.
   public static String of(ProcessHandle process) throws IOException {
-    var ticks = ProcFs.stat(process.pid()).map(ProcessStat::startTicks).orElse(0L);
-    return process.pid() + " " + ticks + "@" + ProcFs.bootId();
+    var stat = ProcFs.stat(process.pid());
+    return stat.isEmpty()
+        ? withDate(process)
+        : process.pid() + " " + stat.get().startTicks() + "@" + ProcFs.bootId();
   }
 
-  /// Releases up to 181af078 have the start's date, in milliseconds.
+  /// A system without `/proc`, and releases up to 181af078, have the start's date in milliseconds.
   private static String withDate(ProcessHandle process) {
     return process.pid()
         + " "

@@ -11,12 +11,15 @@ public final class Polling {
 
   private Polling() {}
 
-  /// Checks `condition` every millisecond for at most `limit`; false when it never held.
+  /// Checks `condition` every millisecond for at most `limit`; false when it never held. The
+  /// checks' own time counts, but a stall of the machine between two checks does not.
   public static boolean until(Duration limit, Condition condition) throws IOException {
-    for (var left = Math.max(1, limit.toMillis()); left > 0; left--) {
+    for (var left = limit.toNanos(); left > 0; ) {
+      var began = System.nanoTime();
       if (condition.holds()) {
         return true;
       }
+      left -= System.nanoTime() - began + STEP_NANOS;
       LockSupport.parkNanos(STEP_NANOS);
     }
     return condition.holds();

@@ -182,6 +182,31 @@ class TunnelAsRootTest {
   }
 
   @Test
+  void aRemovedNodeReachesPublishedPortsAsAnyClientDoes() throws IOException {
+    var one = hosts.host();
+    var two = hosts.host();
+    var port =
+        PortConfig.newBuilder()
+            .setPublishedPort(8081)
+            .setTargetPort(7)
+            .setPublishMode(PublishMode.PUBLISH_MODE_HOST);
+    var attached = two.attach("b.1", Mode.BRIDGE, List.of(), port.build());
+    echo(new Namespace(Objects.requireNonNull(attached.namespace())), 7);
+    var first = ends.add(one.place);
+    var second = ends.add(two.place);
+    second.tunnel.carry(Set.of(), Set.of(7));
+    ends.turnOn();
+    exchange(connect(one.own(), two.address(), 8081), 1_000);
+
+    ends.remove(first);
+    settle(second.tunnel);
+    Namespace.Action<String> routes = () -> two.own().ip(List.of("route show table all"));
+    await("no way into the link", () -> !routes.run().contains(one.address() + " dev skw"));
+    assertThat(routes.run()).contains("unreachable " + one.address());
+    exchange(connect(one.own(), two.address(), 8081), 1_000);
+  }
+
+  @Test
   void theTrialLoadsTheRulesAndNamesARefusal() {
     var basis = Capability.newBuilder().setAvailable(true).build();
     assertThat(TunnelTrial.of(basis)).isEqualTo(basis);

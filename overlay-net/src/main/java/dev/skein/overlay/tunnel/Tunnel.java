@@ -367,7 +367,8 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   }
 
   private void filter(TunnelTraffic traffic, boolean repair) throws IOException {
-    rules.apply(traffic.chains(report().map(NodeTunnel::getMtu).orElse(0), unguarded), repair);
+    int mtu = report().map(NodeTunnel::getMtu).orElse(0);
+    rules.apply(traffic.chains(mtu, unguarded, routes.formerPeers()), repair);
     var tasks = assigned;
     if (tasks != null) {
       taskRules.apply(TunnelTraffic.taskChains(link.name(), tasks, traffic.table().isOn()), repair);

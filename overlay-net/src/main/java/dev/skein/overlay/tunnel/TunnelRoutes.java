@@ -53,6 +53,7 @@ final class TunnelRoutes {
   private final Map<String, Long> unwantedSince = new HashMap<>();
   private List<?> sealed = List.of();
   private Map<InetAddress, Integer> routed = Map.of();
+  private List<InetAddress> former = List.of();
 
   TunnelRoutes(Namespace host) {
     this.host = host;
@@ -78,8 +79,12 @@ final class TunnelRoutes {
         UNREACHABLE
             .matcher(listRoutes())
             .results()
-            .map(match -> unreachable(IpArguments.address(match.group(1))));
-    change("route", "-4", routes, new HashSet<>(found.toList()), nowNanos);
+            .map(it -> IpArguments.address(it.group(1)))
+            .toList();
+    var names = new HashSet<>(found.stream().map(TunnelRoutes::unreachable).toList());
+    change("route", "-4", routes, names, nowNanos);
+    former =
+        found.stream().filter(it -> unwantedSince.containsKey("-4" + unreachable(it))).toList();
     var families = new HashSet<Boolean>();
     traffic.own().forEach(address -> families.add(address instanceof Inet4Address));
     traffic.peers().forEach(address -> families.add(address instanceof Inet4Address));
@@ -98,6 +103,11 @@ final class TunnelRoutes {
     // Another program has deleted these.
     unwantedSince.values().removeIf(expired);
     sealed = wanted;
+  }
+
+  /// The addresses that are no peer's any more, and whose `unreachable` routes [linger][#LINGER].
+  List<InetAddress> formerPeers() {
+    return former;
   }
 
   /// @param wanted the words that name each object, and the further words that make it

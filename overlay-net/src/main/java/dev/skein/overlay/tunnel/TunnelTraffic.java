@@ -146,7 +146,9 @@ record TunnelTraffic(
 
   /// @param mtu the smallest to any peer; 0 if unknown
   /// @param unguarded whether the host's firewall accepts everything from the link
-  Map<String, Chain> chains(int mtu, boolean unguarded) {
+  /// @param formerPeers are clients like any other, but the routing rules still stop some answers
+  Map<String, Chain> chains(int mtu, boolean unguarded, List<InetAddress> formerPeers) {
+    var markBeside = "tcp flags & (syn | ack) == syn ct state new ct mark set " + BESIDE;
     var answer =
         "ct direction reply ct mark { %d, %d } meta mark set ct mark".formatted(INSIDE, BESIDE);
     var arriving =
@@ -161,6 +163,9 @@ record TunnelTraffic(
     // Somebody may have deleted the routing rules.
     leaving.add("udp sport %1$d udp dport %1$d drop".formatted(PathProbes.PORT));
     var ports = "meta l4proto { tcp, udp, sctp } th %s " + set(ports().stream()) + " drop";
+    for (var peer : formerPeers) {
+      arriving.add("%s saddr %s %s".formatted(family(peer), peer.getHostAddress(), markBeside));
+    }
     for (var family : table.isOn() ? List.of("ip", "ip6") : List.<String>of()) {
       var some = peers.stream().filter(peer -> family(peer).equals(family)).toList();
       if (!some.isEmpty()) {
@@ -175,7 +180,7 @@ record TunnelTraffic(
     if (table.isOn()) {
       var rpcPorts = set(rpc.all().stream().sorted());
       var wireGuard = "udp dport %d accept".formatted(table.port());
-      arriving.add("tcp flags & (syn | ack) == syn ct state new ct mark set " + BESIDE);
+      arriving.add(markBeside);
       arriving.addAll(List.of(wireGuard, "tcp sport %s accept".formatted(rpcPorts)));
       arriving.add("ct direction reply " + ports.formatted("sport"));
       leaving.add("meta mark vmap { %d : drop, %d : accept }".formatted(INSIDE, BESIDE));

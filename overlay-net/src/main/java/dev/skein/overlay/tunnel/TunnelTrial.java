@@ -45,7 +45,9 @@ public final class TunnelTrial {
             Set.of(80));
     var ports = List.of(PortConfig.newBuilder().setPublishedPort(20_000).build());
     var script =
-        StaticNftTable.script("inet trial", traffic.chains(1440, true))
+        StaticNftTable.script(
+                "inet trial",
+                traffic.chains(1440, true, List.of(InetAddress.ofLiteral("192.0.2.3"))))
             + StaticNftTable.script(
                 "inet trial_tasks", TunnelTraffic.taskChains(LINK, ports, true));
     return KernelSupport.refusal("the tunnel's rules", script)

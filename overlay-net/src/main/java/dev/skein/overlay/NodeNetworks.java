@@ -267,19 +267,22 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
       findings.add(
           refusals.setDetail("its refusals may not hold for published ports: " + error).build());
     }
+    var warnings = new ArrayList<String>();
     for (var rule : fabric.guard().doubts(DOUBTS_MAX)) {
-      var detail =
+      warnings.add(
           "Skein does not understand "
               + rule
               + ", so a later refusal may not hold for a published port."
-              + " Put the refusal first, or name addresses, links and ports only.";
-      findings.add(
-          refusals
-              .setSeverity(Severity.SEVERITY_WARNING)
-              .setAdvisory(true)
-              .setDetail(detail)
-              .build());
+              + " Put the refusal first, or name addresses, links and ports only.");
     }
+    for (var refusal : fabric.guard().refusalsOfPeers(tunnelPort.getAsInt() != 0, DOUBTS_MAX)) {
+      warnings.add(
+          refusal
+              + ", also those of routes. If only this node's port is to close, refuse the"
+              + " published port, and publish it under another number than the replica's.");
+    }
+    refusals.setSeverity(Severity.SEVERITY_WARNING).setAdvisory(true);
+    warnings.forEach(detail -> findings.add(refusals.setDetail(detail).build()));
     return findings;
   }
 

@@ -270,6 +270,22 @@ final class FirewallAsRootTest {
     await("the removal", () -> !host.own().run("nft", "list ruleset").contains("skein"));
   }
 
+  @ParameterizedTest
+  @CsvSource({"--dport 80, 1", "-i eth0 --dport 80, 1", "-i eth9 --dport 80, 0", "--dport 5433, 0"})
+  void theDoctorNamesARefusalThatAlsoStopsTheClientsOfOtherNodes(String match, int warnings)
+      throws IOException {
+    run("iptables-nft -A FORWARD -p tcp %s -j DROP".formatted(match));
+    host.attach("web", Mode.BRIDGE, List.of(), PortConfig.newBuilder().setTargetPort(80).build());
+    assertThat(host.networks.probeFirewall()).allMatch(Finding::getPassed);
+
+    hosts.host();
+    hosts.publish();
+    assertThat(host.networks.probeFirewall())
+        .filteredOn(finding -> !finding.getPassed())
+        .hasSize(warnings)
+        .allMatch(it -> it.getDetail().matches(".*--dport 80 -j DROP.* other nodes .*80/tcp.*"));
+  }
+
   @Test
   void theDoctorsPacketStaysOnTheNodeAndANativeRuleIsNamed() throws IOException {
     host.own().ip(List.of("route add default via " + STRANGER));

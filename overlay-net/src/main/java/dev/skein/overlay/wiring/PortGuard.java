@@ -4,15 +4,21 @@ import dev.skein.common.net.NumericAddress;
 import dev.skein.host.net.Firewall;
 import dev.skein.host.net.FirewallListing;
 import dev.skein.host.net.filter.FilterChain;
+import dev.skein.host.net.filter.FilterRule;
 import dev.skein.host.process.KernelText;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.wiring.RefusalRules.Client;
+import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.NodeFirewall;
 import java.io.IOException;
+import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.net.NetworkInterface;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -134,11 +140,7 @@ public final class PortGuard {
       }
       return;
     }
-    var nodes =
-        peers.values().stream()
-            .flatMap(peer -> Stream.of(peer.getAddr(), peer.getAdvertiseAddr()))
-            .flatMap(text -> NumericAddress.parse(text).stream());
-    var wanted = new RefusalRules(firewall, part.ports, nodes.toList(), strict);
+    var wanted = new RefusalRules(firewall, part.ports, addresses(peers.values()), strict);
     part.applied = List.of();
     if (wanted.chains().isEmpty()) {
       part.rules.deleteIfPresent();
@@ -147,6 +149,13 @@ public final class PortGuard {
     }
     part.doubts = wanted.doubts();
     part.applied = inputs;
+  }
+
+  private static List<InetAddress> addresses(Collection<NetworkPeer> peers) {
+    return peers.stream()
+        .flatMap(peer -> Stream.of(peer.getAddr(), peer.getAdvertiseAddr()))
+        .flatMap(text -> NumericAddress.parse(text).stream())
+        .toList();
   }
 
   /// For the node's description; empty if publishing bypasses nothing. Does not block.
@@ -162,5 +171,50 @@ public final class PortGuard {
         .limit(countMax)
         .map(doubt -> FirewallListing.describe(node.host(), doubt.base(), doubt.rule()))
         .toList();
+  }
+
+  /// Tells which refusals also stop what other nodes send to this node's replicas. A forward chain
+  /// sees those packets with the replica's own port.
+  ///
+  /// @param isEncrypted whether the other nodes' proxies come through the tunnel
+  public synchronized List<String> refusalsOfPeers(boolean isEncrypted, int countMax)
+      throws IOException {
+    var others = new HashMap<>(table.get().peers());
+    others.remove(node.nodeId());
+    if (others.isEmpty()) {
+      return List.of();
+    }
+    list();
+    var link = isEncrypted ? Tunnels.LINK_PREFIX + node.tag() : outerLink();
+    var clients = new ArrayList<Client>();
+    clients.add(new Client(HostNftRules.MESH_TUNNEL, STRANGER, node.address()));
+    addresses(others.values()).forEach(peer -> clients.add(new Client(link, peer, node.address())));
+    return part(Kind.TASKS).ports.stream()
+        .filter(OpenPort::forNodes)
+        .flatMap(port -> refusalOf(port, clients).stream())
+        .distinct()
+        .limit(countMax)
+        .toList();
+  }
+
+  private Optional<String> refusalOf(OpenPort port, List<Client> clients) {
+    for (var base : firewall.stream().filter(each -> each.hook().equals("forward")).toList()) {
+      for (var client : clients) {
+        var packet =
+            RefusalRules.packet(base, port.protocol(), port.published(), port.target(), client);
+        var refusal =
+            base.decide(base.beforeDefault(), packet, rule -> !rule.isOurs() && rule.isUnderstood())
+                .filter(rule -> rule.action() == FilterRule.Action.REFUSE);
+        if (refusal.isPresent() && base.sees(client.address() instanceof Inet4Address)) {
+          return Optional.of(
+              "%s also stops the clients that other nodes send to this node's replicas at %d/%s"
+                  .formatted(
+                      FirewallListing.describe(node.host(), base, refusal.get()),
+                      port.target(),
+                      port.protocol()));
+        }
+      }
+    }
+    return Optional.empty();
   }
 }

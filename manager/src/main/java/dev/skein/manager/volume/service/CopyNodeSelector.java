@@ -2,6 +2,7 @@ package dev.skein.manager.volume.service;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.access.write.DeployerRights;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.exec.ExecBroker;
@@ -77,9 +78,26 @@ public record CopyNodeSelector(VolumeQueries questions) implements ExecBroker.Vo
       if (e.code() != Status.Code.NOT_FOUND || !request.getInward()) {
         throw e;
       }
+      requireNoSilentHolder(nodes, found, name);
       node = request.getNode().isEmpty() ? choose(state, name, found.byNode()) : nodes.getFirst();
     }
     return request.toBuilder().setNode(node.getId()).build();
+  }
+
+  /// A volume that no task has used has no claim, so only its node's last list shows it.
+  private static void requireNoSilentHolder(
+      List<Node> nodes, VolumeQueries.Inventories found, String name) throws Rejection {
+    for (var node : nodes) {
+      var listed = node.getDescription().getVolumes();
+      if (!found.byNode().containsKey(node.getId())
+          && (listed.getWithDataList().contains(name)
+              || listed.getWithoutDataList().contains(name))) {
+        throw Rejection.precondition(
+            "volume %s is on node %s, which does not answer: try again later, or make another"
+                + " volume of that name with --node",
+            name, NodeNames.of(node));
+      }
+    }
   }
 
   private static void requireRights(ClusterState state, Principal principal, String name)

@@ -13,6 +13,7 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.ClusterVolumeQuery;
+import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.FailoverVolumeRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
@@ -219,6 +220,22 @@ class ClusterVolumeServiceTest {
     refused(request().setTo("n1"), "volume data is on node n1 already");
     refused(request().setBytesPerSecond(50), "give a unit");
     refused(request().setKeepOld(Times.proto(Duration.ofDays(366))), "0 to 365 days");
+  }
+
+  @Test
+  void aCopyMakesNoSecondVolumeWhileTheNodeOfTheFirstIsSilent() throws Exception {
+    commit(
+        ChangeSets.update(
+            requireNonNull(store.state().cluster()).toBuilder().setFeatureLevel(7).build()));
+    change("n1", node -> node.getDescriptionBuilder().getVolumesBuilder().addWithData("seeds"));
+    disks.remove("n1");
+    var selector = new CopyNodeSelector(questions);
+    var copy = CopyRequest.newBuilder().setVolume("seeds").setInward(true);
+
+    assertThatThrownBy(() -> selector.locate(store.state(), caller, copy.build()))
+        .hasMessageContainingAll("volume seeds is on node n1", "--node");
+    assertThat(selector.locate(store.state(), caller, copy.setNode("n2").build()).getNode())
+        .isEqualTo("n2");
   }
 
   @Test

@@ -3,6 +3,7 @@ package dev.skein.cli.command.stackimport;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.JsonObject;
+import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.cluster.ClusterCommands;
 import dev.skein.cli.command.cluster.ScriptRun;
@@ -17,9 +18,13 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Subcommand;
 import dev.skein.cli.image.CommandWorkspace;
 import dev.skein.cli.image.UserCache;
+import dev.skein.cli.progress.Poller;
 import dev.skein.model.image.ImageName;
+import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.StackList;
 import dev.skein.proto.v1.StackStatus;
@@ -30,6 +35,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.io.PrintStream;
 import java.nio.file.Files;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -44,6 +50,8 @@ record ClusterSteps(
     ImportHost node,
     ImportPlan plan) {
   private static final String STACKS = "/skein/v1/stacks";
+  private static final Duration LOOK_PAUSE = Duration.ofMillis(250);
+  private static final Duration NODE_LIMIT = Duration.ofMinutes(2);
 
   /// Copies the images that the cluster lacks. Before there is a cluster, the node keeps them.
   void copyImages() throws IOException {
@@ -156,6 +164,36 @@ record ClusterSteps(
     }
   }
 
+  /// Waits until the node answers the leader. A deployment asks the nodes for their data, and would
+  /// otherwise start the replicas empty on another node.
+  void awaitNode() throws IOException {
+    try (var client = context.client()) {
+      var looks =
+          new Poller<>(context, LOOK_PAUSE.toNanos(), () -> nodeAnswers(client))
+              .within(NODE_LIMIT.toNanos())
+              .toleratingSilence(NODE_LIMIT.toNanos(), client);
+      while (looks.next()) {
+        if (looks.answer()) {
+          return;
+        } else if (looks.round() == 0) {
+          context.announce("Waiting for %s to answer the leader".formatted(node.name()));
+        }
+      }
+    }
+    throw new FailureException(
+        "%s has not answered the leader within %d s"
+            .formatted(node.name(), NODE_LIMIT.toSeconds()));
+  }
+
+  /// A node that has just stalled still counts as ready.
+  private boolean nodeAnswers(EngineClient client) throws IOException {
+    var id = node.fact("node");
+    var volumes = RequestTarget.of("/skein/v1/volumes").with("node", id);
+    return client.get(volumes, ClusterVolumeList.getDefaultInstance()).getWarningsCount() == 0
+        && NodeStates.isReady(
+            client.get(RequestTarget.of("/nodes", id), Node.getDefaultInstance()));
+  }
+
   /// Returns false if the user has ended the wait, while the deployment goes on.
   boolean deploy(ProjectFolder folder, String timeout) throws IOException {
     var words = new ArrayList<>(List.of("--timeout", timeout));
@@ -180,14 +218,16 @@ record ClusterSteps(
         var tasks =
             client.list(
                 RequestTarget.of("/tasks").filter("service", service), Task.getDefaultInstance());
-        if (tasks.stream()
-            .anyMatch(
-                it ->
-                    it.getSlot() == 1
-                        && TaskStates.isRunning(it)
-                        && !it.getNodeId().equals(node.fact("node")))) {
-          throw new FailureException(
-              "%s has started without its data, which is on %s".formatted(service, node.name()));
+        for (var task : tasks) {
+          if (task.getSlot() == 1
+              && TaskStates.isRunning(task)
+              && !task.getNodeId().equals(node.fact("node"))) {
+            var other =
+                client.get(RequestTarget.of("/nodes", task.getNodeId()), Node.getDefaultInstance());
+            throw new FailureException(
+                "%s has started on %s without its data, which is on %s. What it has written stays on %2$s."
+                    .formatted(service, other.getDescription().getHostname(), node.name()));
+          }
         }
       }
     }

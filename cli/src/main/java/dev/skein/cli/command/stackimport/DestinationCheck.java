@@ -72,7 +72,7 @@ record DestinationCheck(
           && !volume.hasRetired()
           && !volume.getNodeId().equals(node.fact("node"))) {
         refusals.add(
-            "node %s has a volume %s: import to that node with --to"
+            "node %s has a volume %s: import to that node with --to, or run \"skein volume rm %2$s\" there if you don't need its data"
                 .formatted(volume.getNode(), volume.getName()));
       }
     }

@@ -111,6 +111,9 @@ final class ImportRun {
   /// Copies what has changed during the last checks, records the plan on Docker's machine, and
   /// switches over.
   int begin(String timeout) throws IOException {
+    if (plan.cluster().isEmpty()) {
+      cluster.awaitNode();
+    }
     copyRound();
     var _ = source.ask("store", "back", wayBack.script());
     var _ = source.ask("store", "plan", StoredPlan.write(plan));
@@ -214,6 +217,7 @@ final class ImportRun {
     }
     isDeployed = true;
     for (var folder : folders()) {
+      cluster.awaitNode();
       if (!cluster.deploy(folder, timeout)) {
         return false;
       }

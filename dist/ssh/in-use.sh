@@ -113,6 +113,34 @@ await shows 1:8070 home
 [ "$(skein exec wiki_web sh -c 'stat -c %u /visits; cat /visits /etc/motto' | paste -sd' ')" = '33 1 be bold' ] || fail 'a file or a config has not arrived'
 on 1 'cat /srv/pages.before-*/attempt && ! test -e /srv/pages/attempt' || fail 'what the failed attempt wrote is lost'
 
+step 'to a worker whose daemon is away: the import waits for it'
+server 2
+works skein node add root@10.213.0.2
+on 5 'mkdir /srv/notes; cd /srv/notes; cat >compose.yaml; docker compose --progress quiet up -d
+  docker compose exec -T web sh -c "echo noted >/notes/index.html" </dev/null' <<'COMPOSE'
+services:
+  web: {image: "postgres:17", command: [httpd, -f, -h, /notes], stop_signal: SIGKILL, ports: ["8076:80"], volumes: ["notes:/notes"]}
+volumes: {notes: {}}
+COMPOSE
+: >said
+skein stack import --force --from $old --to ssh://root@10.213.0.2 notes >said 2>&1 </dev/null &
+client=$!
+timeout 300 sh -c "until grep -q 'Stopping notes' said || ! kill -0 $client; do sleep 0.02; done"
+on 2 'systemctl kill --kill-who=main --signal=STOP skein'
+await grep -q 'Waiting for n2 to answer' said
+on 2 'systemctl kill --kill-who=main --signal=CONT skein'
+wait $client || fail "$(cat said)"
+await shows 1:8076 noted
+
+step 'the volumes that a purge has set aside return to their replica'
+works on 2 'dpkg -P skein'
+says 'make it /var/lib/skein/volumes again'
+works skein node rm --force n2
+on 2 'mkdir -p /var/lib/skein; mv -T /var/lib/skein-volumes-* /var/lib/skein/volumes'
+works skein node add root@10.213.0.2
+await shows 1:8076 noted
+halt 2
+
 step 'in place: a failed deployment brings the swarm back'
 mkdir -p blog-imported
 echo 'services: {web: {command: ["false"]}}' >blog-imported/compose.override.yaml

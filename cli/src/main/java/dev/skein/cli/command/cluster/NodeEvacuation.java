@@ -131,7 +131,11 @@ final class NodeEvacuation {
   List<String> obstacles(Load load) throws IOException {
     var obstacles = new ArrayList<String>();
     if (!load.isKnown()) {
-      obstacles.add("the node does not tell the leader its volumes");
+      obstacles.add(
+          NodeStates.isDown(node)
+              ? "the node is down: bring it back into the cluster, or give it up with \"skein node rm %s\" and \"apt purge skein\" on its machine"
+                  .formatted(ClusterFacts.hostname(node))
+              : "the node does not tell the leader its volumes");
     }
     for (var step : steps()) {
       if (step.getCondition() == Condition.CONDITION_FAILING) {

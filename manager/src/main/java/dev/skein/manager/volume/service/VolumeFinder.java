@@ -70,8 +70,8 @@ public record VolumeFinder(VolumeQueries questions) {
     for (var former : VolumeClaimHolders.of(state)) {
       if (nodeRef.isEmpty() && state.node(former.getId()) == null && claims(state, former, name)) {
         throw precondition(
-            "volume %s is on node %s, which was removed: let that machine join again, or restore a"
-                + " backup",
+            "volume %s is on node %s, which was removed: let that machine join again with its"
+                + " volumes, or restore a backup",
             name, NodeNames.of(former));
       }
     }

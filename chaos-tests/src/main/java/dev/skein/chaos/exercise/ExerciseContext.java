@@ -15,7 +15,6 @@ import dev.skein.cli.format.Json;
 import dev.skein.common.time.RealTime;
 import dev.skein.common.time.Times;
 import dev.skein.host.file.FileTree;
-import dev.skein.node.swarm.TaskLeftovers;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -208,7 +207,7 @@ public final class ExerciseContext {
 
   private void destroy(LabNode node) throws IOException {
     inject(FaultCatalogue.find("crash").orElseThrow(), node, Map.of());
-    TaskLeftovers.remove(node.data());
+    node.machine().node().removeTasks();
     try (var entries = Files.newDirectoryStream(node.data())) {
       for (var entry : entries) {
         FileTree.delete(entry);

@@ -58,7 +58,7 @@ class VolumeExercisesStoryTest {
     return Await.value(
         words + " prints " + text,
         PATIENCE,
-        () -> Optional.of(skein(words).text()).filter(output -> output.contains(text)));
+        () -> Optional.of(assertThat(skein(words).text()).contains(text).actual()));
   }
 
   private static void assertThatTheClusterIsWhole() throws Exception {

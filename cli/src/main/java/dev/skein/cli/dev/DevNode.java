@@ -245,15 +245,19 @@ public record DevNode(String name, String address, Path directory) {
     }
   }
 
-  /// Removes all traces of the node, once its processes have ended.
-  public void delete() throws IOException {
-    var containerd = new NodeContainerd(this);
+  /// Removes the node's tasks, containers and images, once its daemon has ended.
+  public void removeTasks() throws IOException {
     if (isIsolated() && namespace().exists()) {
-      // Only containerd can remove its containers.
-      containerd.start();
+      // Only containerd can remove its containers, and a crash ends it too.
+      new NodeContainerd(this).start();
     }
     TaskLeftovers.remove(data());
-    containerd.remove();
+  }
+
+  /// Removes all traces of the node, once its processes have ended.
+  public void delete() throws IOException {
+    removeTasks();
+    new NodeContainerd(this).remove();
     if (namespace().exists()) {
       // `wireguard-go` would keep the namespace alive, and ends with its link.
       var tunnels = namespace().links().stream().filter(it -> it.startsWith(Tunnels.LINK_PREFIX));

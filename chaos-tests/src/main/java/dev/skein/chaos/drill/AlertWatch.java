@@ -2,6 +2,7 @@ package dev.skein.chaos.drill;
 
 import dev.skein.chaos.workload.ManagerEndpoint;
 import dev.skein.cli.client.EngineClient;
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.AlertFormat;
 import dev.skein.proto.v1.Problem;
@@ -9,6 +10,8 @@ import dev.skein.proto.v1.ProblemList;
 import dev.skein.proto.v1.ProblemType;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -35,6 +38,10 @@ final class AlertWatch {
   private final Set<String> listed = new TreeSet<>();
   private final Set<String> told = new TreeSet<>();
   private Duration oldest = Duration.ZERO;
+
+  /// When the first new problem began, by the leader's clock.
+  private Instant began = Instant.MAX;
+
   private boolean failedOver;
   private boolean hasLooked;
 
@@ -67,6 +74,7 @@ final class AlertWatch {
         failedOver |= problem.getType() == ProblemType.PROBLEM_TYPE_FAILED_OVER;
         var age = Duration.ofNanos(nanos - firstSeenNanos.computeIfAbsent(key, _ -> nanos));
         oldest = age.compareTo(oldest) > 0 ? age : oldest;
+        began = Collections.min(List.of(began, Times.instant(problem.getSince())));
       }
     }
     hasLooked = true;
@@ -84,7 +92,9 @@ final class AlertWatch {
   private boolean isDue(AlertChannel channel) {
     var spec = channel.getSpec();
     var after = spec.hasAfter() ? Duration.ofSeconds(spec.getAfter().getSeconds()) : AFTER_DEFAULT;
-    return failedOver || (!listed.isEmpty() && oldest.plus(LAG).compareTo(after) >= 0);
+    var sentAt = Times.instant(channel.getStatus().getLastSentAt());
+    return failedOver
+        || (!sentAt.minus(after).isBefore(began) && oldest.plus(LAG).compareTo(after) >= 0);
   }
 
   /// The types of the new problems.

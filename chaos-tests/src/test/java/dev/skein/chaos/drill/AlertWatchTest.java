@@ -36,4 +36,16 @@ final class AlertWatchTest {
     look(34, 33, OLD, DOWN);
     assertThat(watch.told()).containsExactly("ops");
   }
+
+  @Test
+  void aMessageAboutAnEarlierFaultDoesNotCountShortlyBeforeTheNewProblemIsDue() {
+    var down = DOWN.toBuilder().setSince(Timestamp.newBuilder().setSeconds(3)).build();
+    look(0, 0, OLD);
+    look(3, 0, OLD, down);
+    look(30, 29, OLD, down);
+    assertThat(watch.told()).isEmpty();
+
+    look(34, 33, OLD, down);
+    assertThat(watch.told()).containsExactly("ops");
+  }
 }

@@ -322,8 +322,8 @@ public final class SchedulePlanner implements Planner {
         explain(
             task,
             waiting
-                + " (the node was removed: join its machine again with its volumes, or start without"
-                + " the data with --volume-roaming)");
+                + " (the node was removed: join its machine again with its volumes, or start"
+                + " without the data with --volume-roaming)");
       } else if (home.isOccupied(task, state)) {
         explain(task, waiting + " (the task before it is still stopping)");
       } else if (NodeRequirements.isDrained(home.node())

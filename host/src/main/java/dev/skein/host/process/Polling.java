@@ -1,10 +1,12 @@
 package dev.skein.host.process;
 
+import dev.skein.common.time.RealTime;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.locks.LockSupport;
 
 /// Waits for kernel changes that cause no notification, for example a cgroup becoming empty.
+@RealTime
 public final class Polling {
 
   private static final long STEP_NANOS = 1_000_000;

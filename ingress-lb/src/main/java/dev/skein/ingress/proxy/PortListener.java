@@ -72,7 +72,8 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
     this.failure = "port %s is not bound yet".formatted(key);
   }
 
-  /// Binds on the loop's thread.
+  /// Binds on the loop's thread. A socket that is open at one of the addresses stays, with its
+  /// clients; those at other addresses are closed.
   ///
   /// @param at single addresses of this node, or null for all
   /// @throws IOException when the port can't be bound; no socket is left open then
@@ -275,7 +276,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
         : "stop what listens there or publish another port";
   }
 
-  /// Binds anew when the node gains or loses one of the port's addresses, which may move between
+  /// Follows when the node gains or loses one of the port's addresses, which may move between
   /// nodes.
   private void followAddresses(Set<InetAddress> at) {
     Runnable check =
@@ -283,7 +284,6 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
           if (at.equals(places())) {
             followAddresses(at);
           } else {
-            unbind();
             bound = false;
             attempt();
           }

@@ -42,6 +42,7 @@ final class TcpListener extends PortListener {
 
   private final List<MeshLoop> loops;
   private final Consumer<String> onWaiting;
+
   /// Clients that wait for a replica. Evictions don't reach them, so closing the port ends them.
   private final Set<ReplicaWait> held = ConcurrentHashMap.newKeySet();
 
@@ -72,7 +73,13 @@ final class TcpListener extends PortListener {
       if (at == null) {
         listen(new InetSocketAddress(key.port()));
       } else {
-        for (var address : at) {
+        var missing = new HashSet<>(at);
+        for (var server : sockets()) {
+          if (!missing.remove(server.localAddress().getAddress())) {
+            dispose(server);
+          }
+        }
+        for (var address : missing) {
           listen(new InetSocketAddress(address, key.port()));
         }
       }
@@ -109,7 +116,7 @@ final class TcpListener extends PortListener {
   void changeHands() {
     try {
       var copies = new ArrayList<StreamServer>();
-      for (var server : Stream.concat(servers.stream(), lent.stream()).toList()) {
+      for (var server : sockets()) {
         copies.add(StreamServer.adopt(Libc.call("dup", server.fd().intValue())));
       }
       unbind();
@@ -131,19 +138,24 @@ final class TcpListener extends PortListener {
 
   @Override
   void unbind() {
-    for (var server : Stream.concat(servers.stream(), lent.stream()).toList()) {
-      descriptors.giveBack(1);
-      try {
-        if (lent.contains(server)) {
-          proxies.takeBack(server.localAddress());
-        }
-        server.disposeShared();
-      } catch (IOException e) {
-        warn("closing the listening socket failed", e);
+    sockets().forEach(this::dispose);
+  }
+
+  private List<StreamServer> sockets() {
+    return Stream.concat(servers.stream(), lent.stream()).toList();
+  }
+
+  private void dispose(StreamServer server) {
+    descriptors.giveBack(1);
+    servers.remove(server);
+    try {
+      if (lent.remove(server)) {
+        proxies.takeBack(server.localAddress());
       }
+      server.disposeShared();
+    } catch (IOException e) {
+      warn("closing the listening socket failed", e);
     }
-    servers.clear();
-    lent.clear();
   }
 
   @Override

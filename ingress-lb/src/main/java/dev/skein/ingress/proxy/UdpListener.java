@@ -7,6 +7,7 @@ import dev.skein.ingress.socket.LocalAddresses;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -38,7 +39,7 @@ final class UdpListener extends PortListener {
   @Override
   void bind(@Nullable Set<InetAddress> at) throws IOException {
     try {
-      for (var address : at == null ? LocalAddresses.all() : at) {
+      for (var address : keepOnly(at == null ? LocalAddresses.all() : at)) {
         open(address);
       }
     } catch (IOException | RuntimeException e) {
@@ -90,6 +91,16 @@ final class UdpListener extends PortListener {
     }
   }
 
+  /// Closes the sockets at other addresses, and returns the addresses that have no socket yet.
+  private List<InetAddress> keepOnly(Set<InetAddress> at) {
+    for (var address : Set.copyOf(bindings.keySet())) {
+      if (!at.contains(address)) {
+        Objects.requireNonNull(bindings.remove(address)).close();
+      }
+    }
+    return at.stream().filter(address -> !bindings.containsKey(address)).toList();
+  }
+
   private void open(InetAddress address) throws IOException {
     try {
       bindings.put(address, UdpBinding.open(this, address));
@@ -119,17 +130,7 @@ final class UdpListener extends PortListener {
     // Without bindings the port is not bound, and the bind timer retries it.
     if (!bindings.isEmpty()) {
       try {
-        var now = LocalAddresses.all();
-        for (var address : Set.copyOf(bindings.keySet())) {
-          if (!now.contains(address)) {
-            Objects.requireNonNull(bindings.remove(address)).close();
-          }
-        }
-        for (var address : now) {
-          if (!bindings.containsKey(address)) {
-            openLate(address);
-          }
-        }
+        keepOnly(LocalAddresses.all()).forEach(this::openLate);
       } catch (IOException e) {
         warn("the addresses of this node can't be listed", e);
       }

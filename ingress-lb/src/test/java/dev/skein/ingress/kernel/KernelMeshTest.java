@@ -168,15 +168,30 @@ class KernelMeshTest {
     assertThat(ask(site.outside, "10.9.0.11")).isEqualTo("far " + KernelTestbed.CLIENT);
     assertThatThrownBy(node::ask).hasMessageContaining("refused");
     assertThatThrownBy(() -> ask(node.host, "127.0.0.1")).hasMessageContaining("refused");
+    var kept = socketsAt(node, "10.9.0.11");
     node.run("ip", "address", "add", "10.9.0.21/24", "dev", "eth0");
-    Await.until(
-        "the new address is served", () -> node.run("ss", "-Hlnt").contains("10.9.0.21:8080"));
+    Await.until("the new address is served", () -> socketsAt(node, "10.9.0.21").size() == 2);
+    assertThat(socketsAt(node, "10.9.0.11")).hasSize(2).isEqualTo(kept);
 
     // A repair writes the whole table in other words.
     node.run("nft", "flush table ip skein_mesh");
-    Await.until("the table is back", () -> node.run("nft", "list ruleset").contains("numgen"));
+    Await.until("the table is back", () -> node.run("nft", "list ruleset").contains("vmap @ports"));
     assertThat(ask(site.outside, "10.9.0.21")).isEqualTo("far " + KernelTestbed.CLIENT);
     assertThatThrownBy(node::ask).hasMessageContaining("refused");
+
+    node.run("ip", "address", "delete", "10.9.0.21/24", "dev", "eth0");
+    Await.until("the lost address is closed", () -> socketsAt(node, "10.9.0.21").isEmpty());
+    assertThat(socketsAt(node, "10.9.0.11")).isEqualTo(kept);
+  }
+
+  /// The inodes of the sockets that listen at the port, for TCP and UDP.
+  private static List<String> socketsAt(KernelTestbed.Node node, String address) {
+    return node.run("ss", "-Hlntue")
+        .lines()
+        .filter(line -> line.matches(".*\\b" + address + "]?:" + KernelTestbed.PORT + " .*"))
+        .map(line -> line.replaceAll(".* (ino:\\d+).*", "$1"))
+        .sorted()
+        .toList();
   }
 
   @Test

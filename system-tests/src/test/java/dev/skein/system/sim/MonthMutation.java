@@ -14,6 +14,8 @@ import dev.skein.chaos.month.MonthPlan.Day;
 import dev.skein.chaos.month.MonthPlan.Event;
 import dev.skein.chaos.month.Subject;
 import dev.skein.common.time.Times;
+import dev.skein.manager.capacity.rearrange.AutopilotSpreadPlanner;
+import dev.skein.manager.capacity.rearrange.RearrangePlanner;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.loop.Planners;
@@ -82,14 +84,21 @@ enum MonthMutation {
       case ROUNDS_ARE_RARE -> copyingEvery(Duration.ofSeconds(150), real);
       case A_FAILOVER_TAKES_AN_OLD_ROUND -> copyingEvery(Duration.ofSeconds(30), real);
       case REPLICAS_ARE_PACKED ->
-          misreading(
-              SchedulePlanner.class,
-              real,
-              spec ->
-                  spec.getTaskTemplateBuilder()
-                      .getPlacementBuilder()
-                      .setStrategy(PlacementStrategy.PLACEMENT_STRATEGY_BINPACK));
+          // The autopilot would mend the scheduler's error.
+          real instanceof AutopilotSpreadPlanner || real instanceof RearrangePlanner
+              ? (_, _, _) -> Plan.builder().build()
+              : packing(real);
     };
+  }
+
+  private static Planner packing(Planner real) {
+    return misreading(
+        SchedulePlanner.class,
+        real,
+        spec ->
+            spec.getTaskTemplateBuilder()
+                .getPlacementBuilder()
+                .setStrategy(PlacementStrategy.PLACEMENT_STRATEGY_BINPACK));
   }
 
   private static Planner restartingAfter(Duration delay, Planner real) {

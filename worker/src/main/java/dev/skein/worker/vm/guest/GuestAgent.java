@@ -76,6 +76,7 @@ final class GuestAgent implements AutoCloseable {
   /// The connection stays open, because the agent looks for a new one only ten times a second.
   private volatile @Nullable SocketChannel connection;
 
+  private volatile boolean closed;
   private long syncs;
 
   /// @param patience how long one call may take
@@ -128,6 +129,11 @@ final class GuestAgent implements AutoCloseable {
               ? open
               : SocketChannel.open(UnixDomainSocketAddress.of(socket));
       connection = channel;
+      if (closed) {
+        // QEMU serves one connection, so this one would keep the next owner out.
+        channel.close();
+        throw new IOException("this daemon no longer attends the machine");
+      }
       var _ =
           done.completeOnTimeout(false, limit.toMillis(), TimeUnit.MILLISECONDS)
               .thenAccept(well -> closeUnless(well, channel));
@@ -218,6 +224,7 @@ final class GuestAgent implements AutoCloseable {
 
   @Override
   public void close() {
+    closed = true;
     closeUnless(false, connection);
   }
 }

@@ -96,6 +96,17 @@ class GuestAccessTest {
   }
 
   @Test
+  void aLateCallDoesNotTakeTheSocketFromTheNextOwner() throws Exception {
+    agent("{\"return\": {\"pid\": 7}}");
+    var closed = new GuestAgent(socket, LONG, 0);
+    closed.close();
+    assertThatThrownBy(() -> closed.call("a", Map.of())).hasMessageContaining("no longer");
+    try (var next = new GuestAgent(socket, LONG, 10)) {
+      assertThat(next.call("b", Map.of()).pid()).isEqualTo(7);
+    }
+  }
+
+  @Test
   void aSilentAgentIsGivenUp() {
     try (var agent = new GuestAgent(socket, Duration.ofMillis(50), 0)) {
       assertThatThrownBy(() -> agent.call("a", Map.of())).hasMessageContaining("did not answer");

@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
@@ -20,6 +21,10 @@ public final class VisitorStream {
 
   /// More commands at once would only slow a busy task down further.
   private static final int COMMANDS_MAX = 3;
+
+  /// A node that begins to answer would release all waiting trials at once. Their handshakes would
+  /// hold up the visitors in this process, which looks like an outage.
+  private static final int TRIALS_MAX = 3;
 
   /// A node that has returned and never answers counts again after this time.
   private static final Duration RETURNS_WITHIN = Duration.ofSeconds(30);
@@ -36,6 +41,7 @@ public final class VisitorStream {
   private final Map<Long, Long> waiting = new ConcurrentHashMap<>();
   // The nodes that are back but have not answered yet, each with the time of its return.
   private final Map<String, Long> returning = new ConcurrentHashMap<>();
+  private final Map<String, Semaphore> trials = new ConcurrentHashMap<>();
   private volatile boolean wasGood;
   private volatile boolean stopped;
 
@@ -137,8 +143,16 @@ public final class VisitorStream {
   }
 
   private void tryNode(ChaosNode node, long number, LongConsumer answered) {
-    if (send(node.address(), number, answered).isGood()) {
-      returning.remove(node.name());
+    var permits = trials.computeIfAbsent(node.name(), _ -> new Semaphore(TRIALS_MAX));
+    if (!permits.tryAcquire()) {
+      return;
+    }
+    try {
+      if (send(node.address(), number, answered).isGood()) {
+        returning.remove(node.name());
+      }
+    } finally {
+      permits.release();
     }
   }
 

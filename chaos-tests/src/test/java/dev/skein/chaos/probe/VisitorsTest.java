@@ -137,6 +137,19 @@ final class VisitorsTest {
   }
 
   @Test
+  void trialsDoNotPileUpAtANodeThatDoesNotAnswerYet() throws Exception {
+    visitors.avoid("up");
+    var begin = System.nanoTime();
+    var stream = visitors.add(UrlProbe.of(url("/hang")));
+    visitors.readmit("up");
+    Await.soon("a trial", () -> assertThat(hanging.getQueueLength()).isPositive());
+    var before = stream.since(begin).size();
+    Await.soon(
+        "more visits", () -> assertThat(stream.since(begin)).hasSizeGreaterThan(before + 20));
+    assertThat(hanging.getQueueLength()).isLessThanOrEqualTo(3);
+  }
+
+  @Test
   void aLedgerCountsEachLostWriteOnceAndNoneThatWasRefused() throws Exception {
     stored.add("100000500");
     var write = new UrlProbe(url("/write"), "POST", Map.of(), "{n}", 0, "", true, List.of());

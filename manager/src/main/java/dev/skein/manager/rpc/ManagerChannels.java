@@ -1,5 +1,6 @@
 package dev.skein.manager.rpc;
 
+import dev.skein.common.net.EagerParsing;
 import io.grpc.ChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
@@ -46,6 +47,7 @@ public final class ManagerChannels implements AutoCloseable {
         target ->
             settings
                 .apply(NettyChannelBuilder.forTarget(target, credentials))
+                .intercept(new EagerParsing())
                 .flowControlWindow(WINDOW_BYTES)
                 .maxInboundMessageSize(MESSAGE_BYTES_MAX)
                 .keepAliveTime(KEEP_ALIVE_SECONDS, TimeUnit.SECONDS)

@@ -1,4 +1,4 @@
-/// IP addresses, their ranges, and the proxies for outbound connections.
+/// IP addresses, their ranges, and the proxies and gRPC settings for outbound connections.
 @NullMarked
 package dev.skein.common.net;
 

@@ -2,6 +2,7 @@ package dev.skein.worker.containerd;
 
 import com.google.protobuf.Empty;
 import com.google.protobuf.Message;
+import dev.skein.common.net.EagerParsing;
 import dev.skein.containerd.Container;
 import dev.skein.containerd.CreateNamespaceRequest;
 import dev.skein.containerd.DeleteRequest;
@@ -110,6 +111,7 @@ public final class Containerd implements AutoCloseable {
             .maxInboundMessageSize(MESSAGE_BYTES_MAX)
             // A local socket needs no tuning of the window, which costs a ping for each answer.
             .flowControlWindow(NettyChannelBuilder.DEFAULT_FLOW_CONTROL_WINDOW)
+            .intercept(new EagerParsing())
             .usePlaintext()
             .build();
     return new Containerd(connection, threads, namespace, "");

@@ -198,7 +198,12 @@ class TunnelAsRootTest {
     ends.turnOn();
     exchange(connect(one.own(), two.address(), 8081), 1_000);
 
-    ends.remove(first);
+    // The last peer goes in the same turn in which a repair forgets the known routes.
+    synchronized (second.tunnel) {
+      two.own().ip(List.of("route add blackhole 203.0.113.9"));
+      ends.remove(first);
+      second.repair();
+    }
     settle(second.tunnel);
     Namespace.Action<String> routes = () -> two.own().ip(List.of("route show table all"));
     await("no way into the link", () -> !routes.run().contains(one.address() + " dev skw"));

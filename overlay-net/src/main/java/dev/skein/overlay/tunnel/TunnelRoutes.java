@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.StringJoiner;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /// The tunnel's routing rules and routes. Behind each peer's route lies an `unreachable` one, which
 /// outlives the link. Not thread-safe.
@@ -52,7 +53,10 @@ final class TunnelRoutes {
   private final Namespace host;
   private final Map<String, Long> unwantedSince = new HashMap<>();
   private List<?> sealed = List.of();
-  private Map<InetAddress, Integer> routed = Map.of();
+
+  /// Null while the kernel's routes are unknown.
+  private @Nullable Map<InetAddress, Integer> routed;
+
   private List<InetAddress> former = List.of();
 
   TunnelRoutes(Namespace host) {
@@ -62,7 +66,7 @@ final class TunnelRoutes {
   /// Makes the next steps look at the kernel.
   void forget() {
     sealed = List.of();
-    routed = Map.of();
+    routed = null;
   }
 
   /// Keeps the traffic from all other ways. Needs no link.
@@ -144,7 +148,7 @@ final class TunnelRoutes {
     if (mtus.equals(routed)) {
       return;
     }
-    routed = Map.of();
+    routed = null;
     var found = new HashMap<InetAddress, Integer>();
     var listing = listRoutes();
     for (var match : ROUTE.matcher(listing).results().toList()) {

@@ -199,7 +199,8 @@ class TunnelAsRootTest {
     exchange(connect(one.own(), two.address(), 8081), 1_000);
 
     // The last peer goes in the same turn in which a repair forgets the known routes.
-    synchronized (second.tunnel) {
+    var tunnel = second.tunnel;
+    synchronized (tunnel) {
       two.own().ip(List.of("route add blackhole 203.0.113.9"));
       ends.remove(first);
       second.repair();

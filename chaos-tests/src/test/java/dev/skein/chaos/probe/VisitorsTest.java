@@ -146,7 +146,10 @@ final class VisitorsTest {
     var before = stream.since(begin).size();
     Await.soon(
         "more visits", () -> assertThat(stream.since(begin)).hasSizeGreaterThan(before + 20));
-    assertThat(hanging.getQueueLength()).isLessThanOrEqualTo(3);
+    long trials = hanging.getQueueLength();
+    // The server still holds a trial that has given up, and another trial takes its place.
+    var turns = 1 + (System.nanoTime() - begin) / AppProbe.PATIENCE.toNanos();
+    assertThat(trials).isLessThanOrEqualTo(3 * turns);
   }
 
   @Test

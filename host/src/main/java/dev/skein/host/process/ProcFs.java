@@ -2,12 +2,10 @@ package dev.skein.host.process;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -121,14 +119,14 @@ public final class ProcFs {
   /// Whether the process was started with this `NAME=value` in its environment. False when this
   /// process may not read it.
   public static boolean hasEnvironment(long pid, String assignment) {
-    return entries(pid, "environ").contains(assignment);
+    return ProcessStrings.read(pid, "environ").contains(assignment);
   }
 
   /// A variable's value in the environment that the process was started with; empty when this
   /// process may not read it.
   public static Optional<String> variable(long pid, String name) {
     var assignment = name + "=";
-    return entries(pid, "environ").stream()
+    return ProcessStrings.read(pid, "environ").stream()
         .filter(entry -> entry.startsWith(assignment))
         .map(entry -> entry.substring(assignment.length()))
         .findFirst();
@@ -136,16 +134,7 @@ public final class ProcFs {
 
   /// The process's arguments; empty when it has ended.
   public static List<String> arguments(long pid) {
-    return entries(pid, "cmdline");
-  }
-
-  private static List<String> entries(long pid, String file) {
-    try {
-      var bytes = Files.readAllBytes(PROC.resolve(pid + "/" + file));
-      return Arrays.asList(new String(bytes, StandardCharsets.UTF_8).split("\0", -1));
-    } catch (IOException e) {
-      return List.of();
-    }
+    return ProcessStrings.read(pid, "cmdline");
   }
 
   /// The bytes that one network link has carried.

@@ -128,7 +128,8 @@ public final class ManagerNode implements AutoCloseable {
     /// This node's findings or files. May block for some seconds.
     NodeReport report(ReportRequest request);
 
-    /// The manager could not store or apply an entry, or a planner failed: end the process.
+    /// The manager could not store or apply an entry, or a planner failed: close it, or end the
+    /// process.
     void failed(Throwable cause);
   }
 

@@ -63,6 +63,12 @@ final class LifecycleThread {
     }
   }
 
+  /// Runs a step, and waits for its result until the limit. The step goes on after that.
+  <T> T call(Callable<T> step, Duration limit)
+      throws ExecutionException, TimeoutException, InterruptedException {
+    return thread.submit(step).get(limit.toMillis(), TimeUnit.MILLISECONDS);
+  }
+
   /// Runs a step after a delay, unless the daemon stops first.
   void later(Duration delay, Runnable step) {
     Thread.startVirtualThread(

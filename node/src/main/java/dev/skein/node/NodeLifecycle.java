@@ -34,6 +34,9 @@ import java.nio.file.Files;
 import java.security.KeyPair;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,6 +48,7 @@ final class NodeLifecycle implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(NodeLifecycle.class);
 
   private static final Duration RETRY = Duration.ofMillis(500);
+  private static final Duration MANAGER_STOP_LIMIT = Duration.ofSeconds(10);
 
   private final DaemonOptions options;
   private final DaemonFiles files;
@@ -360,9 +364,32 @@ final class NodeLifecycle implements AutoCloseable {
 
     @Override
     public void failed(Throwable cause) {
-      LOG.error("this daemon ends, as its manager cannot go on", cause);
-      die.run();
+      // The caller is one of the manager's threads, which end when it stops.
+      Thread.ofVirtual().name("manager-failure").start(() -> managerFailed(cause));
     }
+  }
+
+  /// The node's tasks, mesh and routes go on without a manager whose disk refuses writes. After any
+  /// other failure, only a new daemon can be trusted.
+  private void managerFailed(Throwable cause) {
+    LOG.error("this node's manager cannot go on", cause);
+    try {
+      if (thread.call(this::stopUnwritableManager, MANAGER_STOP_LIMIT)) {
+        thread.execute(this::follow);
+        return;
+      }
+      LOG.error("this daemon ends, as its manager cannot go on");
+    } catch (RejectedExecutionException stopping) {
+      return;
+    } catch (ExecutionException | TimeoutException | InterruptedException e) {
+      LOG.error("this daemon ends, as its failed manager could not be stopped", e);
+    }
+    die.run();
+  }
+
+  private boolean stopUnwritableManager() {
+    var present = member;
+    return present != null && present.manager().stopIfUnwritable();
   }
 
   private SwarmMember newMember(NodeRecord record, NodeIdentity identity) {

@@ -5,7 +5,7 @@ goal: |
 par: 2m
 setup: {victim: manager, isolated: true}
 trouble: [{fault: disk.full}]
-raises: node-down
+raises: disk-filling
 check: {managers: all, also: [free_disk]}
 predict: write_gap_seconds
 diagnose:
@@ -17,9 +17,9 @@ diagnose:
     - it asks another manager to store it
   answer: 2
 hints:
-  - skein node ls and skein dev ps show the missing node. Its log is beside its socket.
+  - skein node ls shows the unreachable manager. Its log is beside its socket.
   - df -h shows the disks of isolated nodes, mounted at .../NODE/data.
-  - Remove the file that does not belong there. If the daemon has ended, run skein dev start NODE.
+  - Remove the file that does not belong there. The manager then starts by itself.
 explanation: |
   An acknowledgement means that a majority has the write on disk. A manager that can't write
   can't promise that, so it stops, and the others go on. With free space it starts and catches

@@ -7,7 +7,7 @@ import static dev.skein.chaos.gate.Expectation.raises;
 import static dev.skein.chaos.gate.Row.PLAIN;
 import static dev.skein.chaos.gate.Row.row;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_DISK_FILLING;
-import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
+import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_SICK;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_SLOW_WRITES;
 
 import dev.skein.chaos.gate.Row.Target;
@@ -29,7 +29,16 @@ final class DiskRows {
               2,
               0,
               SILENCE),
-          row("the leader's disk fails", "disk.fail", Target.LEADER, 1500, 3000, PLAIN, 2, 0, DOWN),
+          row(
+              "the leader's disk fails",
+              "disk.fail",
+              Target.LEADER,
+              1500,
+              3000,
+              PLAIN,
+              2,
+              0,
+              raises(PROBLEM_TYPE_NODE_SICK)),
           row(
               "the leader can't fsync",
               "disk.sync-fail",
@@ -49,7 +58,7 @@ final class DiskRows {
               PLAIN,
               2,
               0,
-              raises(PROBLEM_TYPE_NODE_DOWN, PROBLEM_TYPE_DISK_FILLING)),
+              raises(PROBLEM_TYPE_DISK_FILLING)),
           row(
               "the leader's disk hangs",
               "disk.freeze",

@@ -89,17 +89,18 @@ public abstract class FaultStory extends LabStory {
   }
 
   @Test
-  void aManagerWhoseDiskIsFullEndsAndComesBackWhenThereIsRoom() throws Exception {
+  void aManagerWhoseDiskIsFullStopsAndComesBackInTheSameDaemon() throws Exception {
     var leader = lab.leader(SOON);
+    var daemon = leader.processes().getFirst();
     var acknowledged = new ArrayList<String>();
     write("before-it-was-full", acknowledged);
     var fault = inject("disk.full", leader, Map.of());
     try {
       Await.soon(
-          "the daemon has ended",
+          "the manager has stopped",
           () -> {
             write("full-" + acknowledged.size(), acknowledged);
-            assertThat(leader.isRunning()).isFalse();
+            assertThat(leader.logFrom(0)).contains("takes writes again");
           });
       assertThat(acknowledged)
           .as("not when the megabytes that its log had allocated ahead are used up")
@@ -111,6 +112,7 @@ public abstract class FaultStory extends LabStory {
     }
     lab.await(ClusterCondition.ready(), SOON);
     requireKept(acknowledged);
+    assertThat(leader.processes()).first().isEqualTo(daemon);
   }
 
   /// Ratis does not fsync a snapshot that it receives.

@@ -147,9 +147,28 @@ public final class LocalManager {
     return diskProblem;
   }
 
-  /// Works like [#startAgain], unless the disk refuses writes. The manager would then end the
-  /// daemon again and again, and leave the node's tasks and routes without an agent.
+  /// Works like [#startAgain], unless the disk refuses writes: the manager would fail at once.
   public void startAgainIfWritable() throws IOException {
+    if (tryDisk()) {
+      startAgain();
+      diskProblem = "";
+    }
+  }
+
+  /// Stops a manager that has failed because its disk refuses writes. [SwarmMember#follow] starts
+  /// it again from its files.
+  ///
+  /// @return false if the disk takes writes, so that the failure has another cause
+  public boolean stopIfUnwritable() {
+    if (tryDisk()) {
+      return false;
+    }
+    stop();
+    return true;
+  }
+
+  /// Whether the disk takes writes. If not, [#diskProblem] says why.
+  private boolean tryDisk() {
     var trial = files.root().resolve("write-trial");
     try {
       try {
@@ -157,15 +176,14 @@ public final class LocalManager {
       } finally {
         Files.deleteIfExists(trial);
       }
+      return true;
     } catch (IOException e) {
       var reason = e instanceof FileSystemException named ? named.getReason() : e.getMessage();
       diskProblem =
           "this node's manager waits until %s takes writes again (%s)"
               .formatted(files.root(), Objects.requireNonNullElse(reason, e.toString()));
-      return;
+      return false;
     }
-    startAgain();
-    diskProblem = "";
   }
 
   /// Restarts the manager that ran here before.

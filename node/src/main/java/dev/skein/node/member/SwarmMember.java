@@ -67,7 +67,7 @@ public final class SwarmMember implements AutoCloseable {
     /// A manager does not accept this node as a member.
     void refused(String reason);
 
-    /// The manager on this node can't go on: end the process.
+    /// The manager on this node can't go on: stop it, or end the process.
     void failed(Throwable cause);
 
     /// The daemon's audit log, which outlives the membership.

@@ -18,6 +18,6 @@ public interface RaftListener {
   default void removed() {}
 
   /// The node cannot go on, mostly because it could not store or apply an entry. It serves nothing
-  /// from now on: halt the process. Called once at most.
+  /// from now on: close it, or halt the process. Called once at most.
   default void failed(Throwable cause) {}
 }

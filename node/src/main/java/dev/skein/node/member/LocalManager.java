@@ -160,6 +160,10 @@ public final class LocalManager {
   ///
   /// @return false if the disk takes writes, so that the failure has another cause
   public boolean stopIfUnwritable() {
+    if (running == null) {
+      // A second report of the failure, or one of a manager that has retired meanwhile.
+      return !diskProblem.isEmpty();
+    }
     if (tryDisk()) {
       return false;
     }

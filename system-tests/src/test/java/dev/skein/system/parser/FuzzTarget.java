@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 public final class FuzzTarget {
   private static final int SAMPLES = 200;
   private static final int LONG_SAMPLES = 10;
+  private static final int LOADING_SAMPLES = 5;
 
   private static @Nullable ParserProperties parser;
 
@@ -33,6 +34,21 @@ public final class FuzzTarget {
     for (int i = 0; i < SAMPLES; i++) {
       var sample = (i < LONG_SAMPLES ? longSamples : samples).next();
       Files.write(Path.of(arguments[1], "sample-" + i), sample.getBytes(UTF_8));
+    }
+    for (int i = 0; i < LOADING_SAMPLES; i++) {
+      loadClasses(chosen, samples.next(), Path.of(arguments[1], "sample-loading-" + i));
+    }
+  }
+
+  /// Jazzer instruments each class on the thread that loads it. That can allocate more than
+  /// [Bounded] allows the parser, so the first inputs are judged only when Jazzer repeats them.
+  private static void loadClasses(ParserProperties parser, String sample, Path inCorpus)
+      throws IOException {
+    Files.write(inCorpus, sample.getBytes(UTF_8));
+    try {
+      parser.check(sample);
+    } catch (AssertionError e) {
+      System.err.println("while classes were loaded: " + e.getMessage());
     }
   }
 

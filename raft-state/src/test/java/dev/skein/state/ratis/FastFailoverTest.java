@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.LongPredicate;
 import org.junit.jupiter.api.Tag;
@@ -49,8 +50,8 @@ final class FastFailoverTest {
 
     public static void main(String[] words) throws Exception {
       patient(Path.of(words[0])).start(RaftMember.parse(words[1], words[2]), List.of());
-      // A request for votes has a second, and a lost hand-over is not repeated. On a busy machine,
-      // a process's first call takes longer, so a group of its own makes that.
+      // A request for votes has a second. On a busy machine, a process's first call takes longer,
+      // so a group of its own makes that.
       try (TestCluster warm = patient(Path.of(words[0], "warm"))) {
         grow(warm, 2);
       }
@@ -80,11 +81,15 @@ final class FastFailoverTest {
     grow(cluster, 2);
     cluster.put("before", "1");
     assertThat(process.inputReader().readLine()).isEqualTo("started");
-    RaftNode first = cluster.awaitLeader().node;
-    first.addPeer(mortal).get(60, TimeUnit.SECONDS);
-    long last = cluster.put("added", "1").index();
-    first.transferLeadership(mortal.id()).get(60, TimeUnit.SECONDS);
-    awaitStored(cluster, last + 1); // The new leader's first entry.
+    cluster.awaitLeader().node.addPeer(mortal).get(60, TimeUnit.SECONDS);
+    var last = new AtomicLong();
+    TestCluster.await(
+        "the hand-over",
+        () -> {
+          last.set(cluster.put("added", "1").index());
+          return cluster.handsOver(mortal.id());
+        });
+    awaitStored(cluster, last.get() + 1); // The new leader's first entry.
   }
 
   @Test

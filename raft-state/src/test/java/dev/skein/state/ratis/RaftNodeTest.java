@@ -305,17 +305,6 @@ final class RaftNodeTest {
     }
   }
 
-  /// A successor on a busy machine may lose the election, and callers then try again.
-  private static boolean handsOver(TestCluster cluster, String id) {
-    try {
-      cluster.awaitLeader().node.transferLeadership(id).orTimeout(60, TimeUnit.SECONDS).join();
-      return true;
-    } catch (CompletionException e) {
-      assertThat(e).hasMessageContaining("it lost the election");
-      return false;
-    }
-  }
-
   @Test
   void membersAreAddedRemovedAndHandLeadershipOverUnderLoad() throws Exception {
     try (TestCluster cluster = TestCluster.of(1, root)) {
@@ -336,7 +325,7 @@ final class RaftNodeTest {
         }
         assertThat(cluster.awaitLeader().node.members()).hasSize(3);
         for (String id : List.of("m2", "m3", "m1")) {
-          TestCluster.await(id + " winning its election", () -> handsOver(cluster, id));
+          TestCluster.await(id + " winning its election", () -> cluster.handsOver(id));
           TestCluster.await(id + " leading", () -> cluster.awaitLeader().id.id().equals(id));
         }
         // A new leader removes nobody before enough of the others have answered it.

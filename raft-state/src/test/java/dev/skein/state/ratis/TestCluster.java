@@ -1,5 +1,7 @@
 package dev.skein.state.ratis;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import dev.skein.state.StoreException;
 import dev.skein.state.seal.Keyring;
 import java.io.IOException;
@@ -219,6 +221,17 @@ final class TestCluster implements AutoCloseable {
   List<Member> followers() {
     Member leader = awaitLeader();
     return members.values().stream().filter(member -> member != leader).toList();
+  }
+
+  /// A successor on a busy machine may lose the election, and callers then try again.
+  boolean handsOver(String id) {
+    try {
+      awaitLeader().node.transferLeadership(id).orTimeout(60, TimeUnit.SECONDS).join();
+      return true;
+    } catch (CompletionException e) {
+      assertThat(e).hasMessageContaining("it lost the election");
+      return false;
+    }
   }
 
   /// Puts through the leader, retrying while there is none. Retrying a put is harmless here.

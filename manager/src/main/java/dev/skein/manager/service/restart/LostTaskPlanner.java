@@ -13,6 +13,7 @@ import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeConditions;
@@ -123,8 +124,8 @@ public final class LostTaskPlanner implements Planner {
       return service != null
           && Replicas.areInterchangeable(state, service)
           && TaskStates.isRunning(task)
-          // An update that began meanwhile would have stopped the task.
-          && (isItsOwn || isMereCopy(task, successor))
+          // A stop-first update that began meanwhile would have stopped the task.
+          && (isItsOwn || isMereCopy(task, successor) || UpdateStates.isStartFirst(service))
           && !ServiceStates.hasCompleted(service, successor)
           && (!TaskStates.isRunning(successor)
               || (isMereCopy(task, successor) && now.isBefore(provenAt(successor))));

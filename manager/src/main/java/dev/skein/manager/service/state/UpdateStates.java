@@ -7,6 +7,7 @@ import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpdateCode;
+import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.UpdateState;
 
 /// The state of a service's update or rollback, and the spec that a rollback restores.
@@ -30,6 +31,13 @@ public final class UpdateStates {
   public static boolean isRolling(Service service) {
     return isReplacing(service)
         || service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_CANARY;
+  }
+
+  /// Whether an old task goes on until its successor of the current revision runs.
+  public static boolean isStartFirst(Service service) {
+    var spec = service.getSpec();
+    var config = isRollingBack(service) ? spec.getRollbackConfig() : spec.getUpdateConfig();
+    return Defaults.updateOrder(config) == UpdateOrder.UPDATE_ORDER_START_FIRST;
   }
 
   /// Returns the spec that a rollback restores, whether a user or a failure asks for it. If that

@@ -163,18 +163,50 @@ class LostTaskPlannerTest {
 
   @Test
   void aTaskThatIsLostDuringAStartFirstUpdateServesUntilItsSuccessorRuns() {
-    var spec = World.replicated("web", 1);
-    spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
-    world.nodes("a").create(spec).work();
-    var task = world.slot("web", 1);
+    var task = startFirst();
     world.nodes("b").availability("a", NodeAvailability.NODE_AVAILABILITY_PAUSE);
     world.newArgs("web", "new").settle().nodeState("a", NodeState.NODE_STATE_DOWN).settle();
 
+    assertServesUntilItsSuccessorRuns(task);
+  }
+
+  /// Returns the only task of a start-first service, on node a.
+  private Task startFirst() {
+    world.change(
+        ChangeSets.create(
+            Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM).build()));
+    var spec = World.replicated("web", 1);
+    spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
+    world.nodes("a").create(spec).work();
+    return world.slot("web", 1);
+  }
+
+  private void assertServesUntilItsSuccessorRuns(Task task) {
     world.nodeState("a", NodeState.NODE_STATE_READY).pass(Duration.ofSeconds(30));
-    assertThat(world.running("web")).extracting(Task::getId).containsExactly(task.getId());
     assertThat(told(task)).isEqualTo(TaskState.TASK_STATE_RUNNING);
+    assertThat(world.running("web")).extracting(Task::getId).containsExactly(task.getId());
 
     assertThat(world.work().live("web")).extracting(Task::getNodeId).containsExactly("b");
+  }
+
+  @Test
+  void aTaskThatIsLostWithItsStartFirstSuccessorServesUntilTheNextOneRuns() {
+    var task = startFirst();
+    world.newArgs("web", "new").settle().nodes("b");
+
+    world.nodeState("a", NodeState.NODE_STATE_DOWN).settle();
+
+    assertServesUntilItsSuccessorRuns(task);
+  }
+
+  @Test
+  void aStartFirstUpdateMeanwhileLetsTheTaskServeUntilItsSuccessorRuns() {
+    var task = startFirst();
+    world.nodes("b").nodeState("a", NodeState.NODE_STATE_DOWN).settle();
+
+    world.newArgs("web", "new").settle();
+
+    assertServesUntilItsSuccessorRuns(task);
   }
 
   @Test
@@ -187,7 +219,7 @@ class LostTaskPlannerTest {
   }
 
   @Test
-  void anUpdateMeanwhileEndsTheStandby() {
+  void aStopFirstUpdateMeanwhileEndsTheStandby() {
     var task = lose(FeatureLevels.PROGRAM);
 
     world.newArgs("web", "new").settle();

@@ -100,8 +100,11 @@ public final class OwnerLease {
     return renew(now);
   }
 
+  /// The next tick tells the standby's node, which until then makes a failover wait for the long
+  /// lease.
   public void shortened() {
     mayBeLong = false;
+    nextRenewal = Long.MIN_VALUE;
   }
 
   public List<Effect> tick(long now) {

@@ -213,7 +213,7 @@ class OwnerLeaseTest {
         .containsExactly(new OwnerLease.Shorten(30_000 + LEASE));
     assertThat(lease.renew(31_000)).containsExactly(new AskStandby(31_000, LEASE_TERM_HOLDS_LONG));
     lease.shortened();
-    assertThat(lease.renew(32_000)).containsExactly(new AskStandby(32_000, LEASE_TERM_SHORT));
+    assertThat(lease.tick(31_250)).containsExactly(new AskStandby(31_250, LEASE_TERM_SHORT));
     assertThat(lease.standbyAnswered(31_000, LEASE_VERDICT_EXTENDED, 32_000))
         .containsExactly(new Extend(31_000 + LEASE));
   }

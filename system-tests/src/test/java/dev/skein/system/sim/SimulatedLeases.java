@@ -116,6 +116,10 @@ final class SimulatedLeases {
         && leases.values().stream().allMatch(lease -> lease.isLong(now()));
   }
 
+  boolean knowsOfALongLease() {
+    return promises.values().stream().anyMatch(promise -> promise.record().getExtended());
+  }
+
   private boolean forget(VolumeJob ended) {
     var id = ended.getId();
     var owner = cluster.worker(ended.getSourceNodeId());

@@ -12,6 +12,7 @@ import dev.skein.chaos.month.MonthRecord;
 import dev.skein.chaos.month.Victim;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.proto.v1.NodePart;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
@@ -23,6 +24,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -55,6 +57,8 @@ final class SimulatedMonth {
 
   private static final Duration REDUNDANCY_MAX = Duration.ofMinutes(2);
   private static final Duration CATCH_UP_MAX = Duration.ofSeconds(20);
+  private static final Duration NOTICE_MAX = Duration.ofSeconds(5);
+  private static final Duration FLAPPING_MAX = Duration.ofMinutes(3);
   private static final Duration LOOK_AGAIN = Duration.ofSeconds(1);
 
   private final MonthPlan plan;
@@ -136,6 +140,7 @@ final class SimulatedMonth {
     var lacking = awaitRedundancy(day);
     // Otherwise the next day's failover would lose the writes of the rounds that this day has cost.
     var _ = clock.await(CATCH_UP_MAX, () -> MonthShop.hasLatestRound(cluster));
+    var _ = clock.await(NOTICE_MAX, this::haveAllNoticedTheEnd);
     require(this::whyNotConverged);
     return new DayRecord(
         day,
@@ -153,13 +158,27 @@ final class SimulatedMonth {
 
   private Map<Check, String> awaitRedundancy(Day day) {
     Set<Check> inherited = days.isEmpty() ? Set.of() : days.getLast().lacking().keySet();
-    var _ =
-        clock.await(
-            REDUNDANCY_MAX,
-            () ->
-                MonthShop.placement(cluster).lacking().keySet().stream()
-                    .allMatch(it -> inherited.contains(it) || known.has(day.first().kind(), it)));
+    BooleanSupplier isRedundant =
+        () ->
+            MonthShop.placement(cluster).lacking().keySet().stream()
+                .allMatch(it -> inherited.contains(it) || known.has(day.first().kind(), it));
+    var _ = clock.await(FLAPPING_MAX, () -> !doesANodeFlap() || isRedundant.getAsBoolean());
+    var _ = clock.await(REDUNDANCY_MAX, isRedundant);
     return MonthShop.placement(cluster).lacking();
+  }
+
+  private boolean doesANodeFlap() {
+    return cluster.state().nodes().values().stream()
+        .flatMap(node -> node.getConditionsList().stream())
+        .anyMatch(condition -> condition.getType() == NodePart.NODE_PART_SESSION);
+  }
+
+  /// Whether no node reports an ailment any more, and no failover would wait for the long lease of
+  /// a restart.
+  private boolean haveAllNoticedTheEnd() {
+    return cluster.workers().values().stream().noneMatch(node -> node.leases().knowsOfALongLease())
+        && cluster.state().nodes().values().stream()
+            .allMatch(node -> node.getDescription().getChecks().getConditionsCount() == 0);
   }
 
   private @Nullable String whyNotRecovered() {

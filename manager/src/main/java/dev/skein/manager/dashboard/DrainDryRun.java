@@ -25,6 +25,8 @@ import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
 import dev.skein.manager.volume.plan.MoveTargets;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
@@ -36,6 +38,7 @@ import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
@@ -50,6 +53,7 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /// Drains a node in a copy of the state, with the real planners, to say where its tasks would go.
 record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
@@ -151,10 +155,13 @@ record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
         node.toBuilder().setSpec(node.getSpec().toBuilder().setMoveVolumes(moveVolumes)).build();
     for (var group : DrainMovePlanner.moving(context.state, asked, context.now)) {
       var obstacle = DrainMovePlanner.obstacle(context.state, asked, group, context.now);
-      var target =
-          obstacle == null
-              ? DrainMovePlanner.target(context.state, asked, group, targets, List.of())
-              : null;
+      var target = targetOfMoveUnderWay(group);
+      if (target == null && obstacle == null) {
+        target = DrainMovePlanner.target(context.state, asked, group, targets, List.of());
+        if (target != null) {
+          targets.reserve(group, target.getId());
+        }
+      }
       var step = DrainPreview.Step.newBuilder();
       if (target == null) {
         step.setCondition(CONDITION_FAILING)
@@ -163,7 +170,6 @@ record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
                     "its volumes can't move: "
                         + Objects.requireNonNullElse(obstacle, "no node has room")));
       } else {
-        targets.reserve(group, target.getId());
         step.setCondition(CONDITION_DEGRADED)
             .setTo(context.nodeName(target.getId()))
             .setRemark(
@@ -174,6 +180,15 @@ record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
       group.tasks().forEach(task -> moves.put(task.getId(), step));
     }
     return moves;
+  }
+
+  private @Nullable Node targetOfMoveUnderWay(VolumeGroup group) {
+    var job = VolumeJobs.of(context.state, node.getId(), group.volumes());
+    return job != null
+            && job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE
+            && job.getSourceNodeId().equals(node.getId())
+        ? context.state.node(job.getTargetNodeId())
+        : null;
   }
 
   private boolean isAlternative(Node other) {

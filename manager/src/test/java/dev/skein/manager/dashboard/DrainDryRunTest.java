@@ -4,12 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.VmWorld;
 import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.proto.v1.VolumeJobType;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class DrainDryRunTest {
   @Test
@@ -59,5 +63,23 @@ class DrainDryRunTest {
     assertThat(new DrainDryRun(context, owner, true).preview().getStepsList())
         .extracting(step -> step.getTask() + ">" + step.getTo())
         .containsExactlyInAnyOrder("db.1>b", "files.1>b");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"a", "b"})
+  void aMoveThatIsUnderWayKeepsItsTarget(String target) throws Rejection {
+    var world = VolumeWorld.create("z");
+    world.create(VolumeWorld.stateful("db", "data")).work();
+    VolumeWorld.join(world, "a");
+    VolumeWorld.join(world, "b");
+    VolumeWorld.begin(
+        world, VolumeWorld.draft("m", VolumeJobType.VOLUME_JOB_TYPE_MOVE, target), "z", "data");
+    var state = world.state();
+    var seen = new Observation(state, Map.of(), List.of(), world.now());
+    var context = new ViewContext(ReadScope.all(state), seen, List::of);
+
+    var preview = new DrainDryRun(context, Objects.requireNonNull(state.node("z")), true).preview();
+
+    assertThat(preview.getStepsList()).extracting(step -> step.getTo()).containsExactly(target);
   }
 }

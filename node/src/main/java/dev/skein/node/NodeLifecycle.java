@@ -34,9 +34,6 @@ import java.nio.file.Files;
 import java.security.KeyPair;
 import java.security.SecureRandom;
 import java.time.Duration;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,6 +59,7 @@ final class NodeLifecycle implements AutoCloseable {
   private final LocalNodeApi requests;
   private final LifecycleThread thread = new LifecycleThread();
   private final ApiPort apiPort;
+  private final ManagerFailure managerFailure;
   private volatile @Nullable ApiServer api;
   private volatile @Nullable SwarmMember member;
   private volatile LocalNodeState state = LocalNodeState.LOCAL_NODE_STATE_INACTIVE;
@@ -85,6 +83,9 @@ final class NodeLifecycle implements AutoCloseable {
     this.audit = audit;
     this.random = random;
     this.die = die;
+    managerFailure =
+        new ManagerFailure(
+            thread, MANAGER_STOP_LIMIT, this::stopUnwritableManager, this::follow, die);
     standalone = new StandaloneMode(files, workers, random);
     // The delay lets the answer to a change of the port leave through the former port.
     apiPort =
@@ -364,27 +365,8 @@ final class NodeLifecycle implements AutoCloseable {
 
     @Override
     public void failed(Throwable cause) {
-      // The caller is one of the manager's threads, which end when it stops.
-      Thread.ofVirtual().name("manager-failure").start(() -> managerFailed(cause));
+      Thread.ofVirtual().name("manager-failure").start(() -> managerFailure.handle(cause));
     }
-  }
-
-  /// The node's tasks, mesh and routes go on without a manager whose disk refuses writes. After any
-  /// other failure, only a new daemon can be trusted.
-  private void managerFailed(Throwable cause) {
-    LOG.error("this node's manager cannot go on", cause);
-    try {
-      if (thread.call(this::stopUnwritableManager, MANAGER_STOP_LIMIT)) {
-        thread.execute(this::follow);
-        return;
-      }
-      LOG.error("this daemon ends, as its manager cannot go on");
-    } catch (RejectedExecutionException stopping) {
-      return;
-    } catch (ExecutionException | TimeoutException | InterruptedException e) {
-      LOG.error("this daemon ends, as its failed manager could not be stopped", e);
-    }
-    die.run();
   }
 
   private boolean stopUnwritableManager() {

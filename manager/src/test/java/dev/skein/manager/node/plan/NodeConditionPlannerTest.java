@@ -194,7 +194,8 @@ class NodeConditionPlannerTest {
     assertThat(nodesOf("web")).containsExactly("a", "b", "c");
     assertThat(problems()).extracting(Problem::getId).contains("node-sick/nodes", "node-sick/a");
 
-    report("b", NodeChecks.newBuilder()).passWorking(Duration.ofMinutes(2));
+    report("b", NodeChecks.newBuilder());
+    world.passWorking(NodeConditionPlanner.LINGERING.plusSeconds(3));
     assertThat(nodesOf("web")).containsExactly("b", "b", "c");
   }
 

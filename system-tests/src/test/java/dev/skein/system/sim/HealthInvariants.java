@@ -88,8 +88,13 @@ final class HealthInvariants {
                 Times.instant(task.getCreatedAt()), Times.instant(task.getStartAfter()))
             : Duration.ZERO;
     var least = leastDelay(policy, task.getRestartStreak() - 1);
+    var unreported =
+        Duration.between(
+            Times.instant(predecessor.getStatus().getTimestamp()),
+            Times.instant(predecessor.getUpdatedAt()));
     require(
-        waits.plus(RACE).compareTo(least) >= 0,
+        waits.plus(RACE).plus(unreported.isPositive() ? unreported : Duration.ZERO).compareTo(least)
+            >= 0,
         "task %s, restart %d in a row, waits %s, less than %s",
         task.getId(),
         task.getRestartStreak(),

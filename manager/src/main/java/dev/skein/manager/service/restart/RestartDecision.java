@@ -9,6 +9,8 @@ import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 
 /// A restart policy's decision about a task that ended by itself. It depends only on the task and
 /// the policy, so every leader decides the same at any time.
@@ -20,12 +22,15 @@ public sealed interface RestartDecision {
   ///
   /// @param delay how long the replacement waits before it starts
   /// @param restarts the replacement's restarts since the last one that succeeded by the policy's
-  ///     window
+  ///   window
   /// @param streak the replacement's restarts in a row without a stable run
   record Replace(Duration delay, int restarts, int streak) implements RestartDecision {}
 
   /// The first back-off when the restart delay itself is 0.
   Duration BACKOFF_FIRST = Duration.ofSeconds(1);
+
+  /// How far a node's clock may be behind the leader's without shortening a delay.
+  Duration CLOCK_SKEW = Duration.ofSeconds(5);
 
   static RestartDecision of(Task ended, RestartPolicy policy) {
     if (ended.getStatus().getState() == TaskState.TASK_STATE_SHUTDOWN) {
@@ -76,7 +81,20 @@ public sealed interface RestartDecision {
       return new Stay();
     }
     var streak = ranFor(ended, policy.getMaxDelay()) ? 0 : ended.getRestartStreak();
-    return new Replace(delay(policy, streak), restarts + 1, streak + 1);
+    var rest = delay(policy, streak).minus(unreportedFor(ended));
+    return new Replace(rest.isNegative() ? Duration.ZERO : rest, restarts + 1, streak + 1);
+  }
+
+  /// For how long the task had been over when the managers learnt of it, as after an outage. A
+  /// task's own run is the most, so a node whose clock is far behind can't speed up a crash loop.
+  private static Duration unreportedFor(Task ended) {
+    if (!ended.hasRunningSince() || !ended.getStatus().hasTimestamp()) {
+      return Duration.ZERO;
+    }
+    var endedAt = Times.instant(ended.getStatus().getTimestamp());
+    var from = Collections.max(List.of(endedAt, Times.instant(ended.getRunningSince())));
+    var late = Duration.between(from, Times.instant(ended.getUpdatedAt())).minus(CLOCK_SKEW);
+    return late.isNegative() ? Duration.ZERO : late;
   }
 
   /// Compares the managers' commit times, because the worker's clock may differ.

@@ -7,6 +7,8 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.TaskStatus;
+import dev.skein.state.ChangeSets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -31,12 +33,41 @@ class BackoffTest {
 
   /// Fails the task that runs, and tells how long its replacement is to wait.
   private Duration failAndTellTheDelay() {
-    world.fail(world.slot("web", 1)).settle();
+    return reportEndOf(world.now());
+  }
+
+  private Duration reportEndOf(Instant endedAt) {
+    var status = TaskStatus.newBuilder().setState(TaskState.TASK_STATE_FAILED);
+    world.change(
+        ChangeSets.status(
+            world.slot("web", 1), status.setTimestamp(Times.timestamp(endedAt)).build()));
+    world.settle();
     var next = world.slot("web", 1);
     var startAfter = next.hasStartAfter() ? Times.instant(next.getStartAfter()) : Instant.MIN;
     return startAfter.isBefore(world.now())
         ? Duration.ZERO
         : Duration.between(world.now(), startAfter);
+  }
+
+  @Test
+  void theTimeForWhichAnEndWentUnreportedCounts() {
+    create(Duration.ofSeconds(20));
+    world.passWorking(Duration.ofMinutes(5));
+    assertThat(reportEndOf(world.now().minusSeconds(4))).as("within the skew").hasSeconds(20);
+
+    world.passWorking(Duration.ofMinutes(5));
+    assertThat(reportEndOf(world.now().minusSeconds(17))).hasSeconds(8);
+
+    world.passWorking(Duration.ofMinutes(5));
+    assertThat(reportEndOf(world.now().minusSeconds(60))).isZero();
+  }
+
+  @Test
+  void aClockThatIsFarBehindDoesNotSpeedUpACrashLoop() {
+    create(Duration.ofSeconds(20));
+    world.passWorking(Duration.ofSeconds(1));
+
+    assertThat(reportEndOf(world.now().minus(Duration.ofHours(1)))).hasSeconds(20);
   }
 
   private List<Duration> delays(int count) {

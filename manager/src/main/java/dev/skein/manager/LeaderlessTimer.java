@@ -1,5 +1,6 @@
 package dev.skein.manager;
 
+import dev.skein.manager.session.dispatch.Takeover;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -22,6 +23,8 @@ final class LeaderlessTimer {
   /// years.
   private volatile @Nullable Instant since = Instant.MIN;
 
+  private volatile String formerLeader = "";
+
   /// @param clock never jumps
   LeaderlessTimer(InstantSource clock) {
     this.clock = clock;
@@ -36,8 +39,11 @@ final class LeaderlessTimer {
   }
 
   /// Records that there is a leader.
-  void end() {
+  ///
+  /// @param leader its Raft id; empty if it is this manager
+  void end(String leader) {
     since = null;
+    formerLeader = leader;
   }
 
   /// Returns how long this process has been without a leader; zero while there is one.
@@ -48,7 +54,9 @@ final class LeaderlessTimer {
         : Duration.between(from.isBefore(startedAt) ? startedAt : from, clock.instant());
   }
 
-  boolean isLong() {
-    return since != null && since.isBefore(clock.instant().minus(LONG));
+  /// What this manager knows if it begins to lead now.
+  Takeover takeover() {
+    var from = since;
+    return new Takeover(from != null && from.isBefore(clock.instant().minus(LONG)), formerLeader);
   }
 }

@@ -212,7 +212,7 @@ public final class ManagerNode implements AutoCloseable {
             this::leaderAddress,
             logs,
             stats,
-            leaderAbsence::isLong);
+            leaderAbsence::takeover);
     problems.useProgress(dispatcher::volumeProgress);
     var questions = new VolumeQueries(dispatcher::send, ids);
     var execs = new ExecBroker(store::state, dispatcher::send, new CopyNodeSelector(questions));
@@ -550,7 +550,7 @@ public final class ManagerNode implements AutoCloseable {
     public void becameLeader(long term) {
       LOG.info("this manager leads (term {})", term);
       duties.forEach(LeaderRoutine::begin);
-      leaderAbsence.end();
+      leaderAbsence.end("");
       leader.leaderChanged();
     }
 
@@ -559,7 +559,7 @@ public final class ManagerNode implements AutoCloseable {
       LOG.info("this manager no longer leads (term {})", term);
       duties.reversed().forEach(LeaderRoutine::end);
       // The absence begins now, whatever was heard while this manager led.
-      leaderAbsence.end();
+      leaderAbsence.end("");
       leaderAbsence.begin();
       leader.leaderChanged();
     }
@@ -572,7 +572,7 @@ public final class ManagerNode implements AutoCloseable {
       if (id == null) {
         leaderAbsence.begin();
       } else if (!id.equals(config.raft().self().id())) {
-        leaderAbsence.end();
+        leaderAbsence.end(id);
       }
       leader.leaderChanged();
     }

@@ -12,18 +12,19 @@ final class LeaderlessTimerTest {
 
   @Test
   void onlyTheTimeSinceTheLastLeaderCounts() {
-    assertThat(absence.isLong()).as("just started").isTrue();
-    absence.end();
-    assertThat(absence.isLong()).isFalse();
+    assertThat(absence.takeover().standstill()).as("just started").isTrue();
+    absence.end("m2");
+    assertThat(absence.takeover().standstill()).isFalse();
     absence.begin();
     pass(LeaderlessTimer.LONG);
-    assertThat(absence.isLong()).as("an election").isFalse();
+    assertThat(absence.takeover().standstill()).as("an election").isFalse();
     absence.begin();
     pass(Duration.ofMillis(1));
-    assertThat(absence.isLong()).as("no quorum").isTrue();
-    absence.end();
+    assertThat(absence.takeover().standstill()).as("no quorum").isTrue();
+    absence.end("m2");
     absence.begin();
-    assertThat(absence.isLong()).isFalse();
+    assertThat(absence.takeover().standstill()).isFalse();
+    assertThat(absence.takeover().formerLeader()).isEqualTo("m2");
   }
 
   private void pass(Duration time) {

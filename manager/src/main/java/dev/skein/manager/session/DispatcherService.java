@@ -6,6 +6,7 @@ import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.dispatch.AgentStream;
 import dev.skein.manager.session.dispatch.DispatchLoop;
 import dev.skein.manager.session.dispatch.MeasurementListener;
+import dev.skein.manager.session.dispatch.Takeover;
 import dev.skein.manager.session.log.LogBroker;
 import dev.skein.manager.volume.state.VolumeReferences;
 import dev.skein.metrics.Metrics;
@@ -36,7 +37,6 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -57,7 +57,7 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
   private final Supplier<@Nullable String> leaderAddress;
   private final LogBroker logs;
   private final MeasurementListener measurements;
-  private final BooleanSupplier standstill;
+  private final Supplier<Takeover> takeover;
   private final AtomicLong keys = new AtomicLong();
   private volatile @Nullable DispatchLoop loop;
 
@@ -66,7 +66,7 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
   /// @param leaderAddress `host:port` of the leader's RPCs; null when unknown or this manager leads
   /// @param logs receives the lines that agents publish
   /// @param measurements receives the resource usage that agents report
-  /// @param standstill whether a new leadership begins after a long time without a leader
+  /// @param takeover asked when a leadership begins
   public DispatcherService(
       String nodeId,
       ClusterStore store,
@@ -75,7 +75,7 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
       Supplier<@Nullable String> leaderAddress,
       LogBroker logs,
       MeasurementListener measurements,
-      BooleanSupplier standstill) {
+      Supplier<Takeover> takeover) {
     this.nodeId = nodeId;
     this.store = store;
     this.ids = ids;
@@ -83,13 +83,12 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
     this.leaderAddress = leaderAddress;
     this.logs = logs;
     this.measurements = measurements;
-    this.standstill = standstill;
+    this.takeover = takeover;
   }
 
   @Override
   public void begin() {
-    var begun =
-        new DispatchLoop(nodeId, store, ids, clock, logs, measurements, standstill.getAsBoolean());
+    var begun = new DispatchLoop(nodeId, store, ids, clock, logs, measurements, takeover.get());
     logs.begin(store, begun::execute, begun::send);
     begun.start();
     loop = begun;

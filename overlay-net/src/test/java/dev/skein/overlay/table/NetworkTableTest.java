@@ -30,4 +30,24 @@ class NetworkTableTest {
     assertThat(ready(Set.of())).containsExactly("b");
     assertThat(ready(Set.of("b"))).containsExactly("a");
   }
+
+  @Test
+  void aStrandedTaskServesOnlyWhileNoneIsReady() {
+    var update = NetworkUpdate.newBuilder().setComplete(true);
+    var network = update.addNetworksBuilder().setNetworkId("n");
+    network.getNetworkBuilder().setId("n");
+    var web = network.addServicesBuilder().setServiceId("web").setAnswersEarly(true).build();
+    network.addEndpointsBuilder().setId("old").setServiceId("web").setStranded(true);
+    var successor = network.addEndpointsBuilder().setId("new").setServiceId("web");
+
+    successor.setStarting(true);
+    assertThat(NetworkTable.EMPTY.with(update.build()).networks().get("n").ready(web))
+        .extracting(NetworkEndpoint::getId)
+        .containsExactly("old");
+
+    successor.setStarting(false).setReady(true);
+    assertThat(NetworkTable.EMPTY.with(update.build()).networks().get("n").ready(web))
+        .extracting(NetworkEndpoint::getId)
+        .containsExactly("new");
+  }
 }

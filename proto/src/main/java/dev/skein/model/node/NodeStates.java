@@ -34,6 +34,11 @@ public final class NodeStates {
     return isDown(node) && MessageCodes.of(node.getStatus()) == NodeCode.NODE_CODE_SHUT_DOWN;
   }
 
+  /// Whether the node is down although its machine still answers the leader.
+  public static boolean hostAnswers(Node node) {
+    return isDown(node) && node.getStatus().getHostAnswers();
+  }
+
   /// Whether the node's daemon has announced a restart, and the leader still waits for it.
   public static boolean isRestarting(Node node) {
     return node.getStatus().hasRestartUntil()

@@ -6,6 +6,7 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.session.dispatch.Takeover;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.Capability;
@@ -360,11 +361,10 @@ public final class SimulatedCluster {
   }
 
   private void elect() {
-    elect(false);
+    elect(new Takeover(false, ""));
   }
 
-  /// @param standstill whether the cluster had no leader for long, or has just started
-  void elect(boolean standstill) {
+  void elect(Takeover takeover) {
     log.elect();
     // Simulated nodes don't measure their clocks against the leader's, so a leader that is behind
     // would date a round too late whenever an ailment delays its report.
@@ -376,7 +376,7 @@ public final class SimulatedCluster {
             planners.apply(ids),
             ids,
             leaderSkew,
-            standstill,
+            takeover,
             admission,
             id -> worker(id).hostAnswers(),
             this::idle);

@@ -9,6 +9,7 @@ import dev.skein.manager.service.autoscale.AutoscaleCore;
 import dev.skein.manager.session.dispatch.DispatchEffect;
 import dev.skein.manager.session.dispatch.DispatcherCore;
 import dev.skein.manager.session.dispatch.ProposalOutcome;
+import dev.skein.manager.session.dispatch.Takeover;
 import dev.skein.manager.volume.lease.LeaseVerdicts;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
@@ -62,7 +63,6 @@ final class SimulatedManager {
   /// Begins a term whose log is decided.
   ///
   /// @param clockSkew how far this leader's clock is ahead
-  /// @param standstill whether the cluster had no leader for long, or has just started
   /// @param onIdle called when the planners have nothing left to do for now
   SimulatedManager(
       SimulatedTime time,
@@ -70,7 +70,7 @@ final class SimulatedManager {
       List<Planner> planners,
       IdSource ids,
       Duration clockSkew,
-      boolean standstill,
+      Takeover takeover,
       Admission admission,
       Predicate<String> hostAnswers,
       Runnable onIdle) {
@@ -83,7 +83,7 @@ final class SimulatedManager {
     this.term = log.term();
     this.known = log.state();
     this.control = new ControlCore(planners, log.state());
-    this.dispatcher = new DispatcherCore("manager", ids, log.state(), standstill, clock());
+    this.dispatcher = new DispatcherCore("manager", ids, log.state(), takeover, clock());
     log.follow(this::committed);
     schedulePlan();
     setDispatcherAlarm();

@@ -1,5 +1,6 @@
 package dev.skein.system.sim;
 
+import dev.skein.manager.session.dispatch.Takeover;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -16,6 +17,7 @@ final class SimulatedQuorum {
   private final SimulatedCluster cluster;
   private final List<SimulatedWorker> managers;
   private @Nullable SimulatedWorker leading;
+  private String formerId = "";
   private Instant lostAt = Instant.MIN;
   private Instant electionAt = Instant.MIN;
 
@@ -40,8 +42,9 @@ final class SimulatedQuorum {
       if (!candidates.isEmpty()) {
         leading = cluster.chance().of(candidates);
         cluster.trace("%s leads", leading.id());
-        cluster.elect(
-            lostAt.plus(STANDSTILL).isBefore(cluster.now()) || leading.wasOutOfActionAfter(lostAt));
+        var standstill =
+            lostAt.plus(STANDSTILL).isBefore(cluster.now()) || leading.wasOutOfActionAfter(lostAt);
+        cluster.elect(new Takeover(standstill, leading.id().equals(formerId) ? "" : formerId));
       }
     }
     var faults = cluster.standbys().faults();
@@ -58,6 +61,7 @@ final class SimulatedQuorum {
     }
     cluster.unseatLeader();
     leading = null;
+    formerId = former.id();
     lostAt = cluster.now();
     electionAt = lostAt.plus(cluster.chance().millis(300, 1_000));
   }

@@ -8,6 +8,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.DispatcherService;
+import dev.skein.manager.session.dispatch.Takeover;
 import dev.skein.manager.session.log.LogBroker;
 import dev.skein.model.access.Principals;
 import dev.skein.overlay.AttachRequest;
@@ -122,7 +123,7 @@ public final class Lab implements AutoCloseable {
               () -> leaderAddress(id),
               logs,
               new ClusterStats(clock),
-              () -> false);
+              () -> new Takeover(false, ""));
       server =
           InProcessServerBuilder.forName(address)
               .executor(calls)

@@ -79,13 +79,13 @@ public final class DispatchLoop {
       InstantSource clock,
       DispatchListener listener,
       MeasurementListener measurements,
-      boolean standstill) {
+      Takeover takeover) {
     this.clock = clock;
     this.store = store;
     this.listener = listener;
     this.measurements = measurements;
     watch = store.watch(this::noteCommits);
-    core = new DispatcherCore(nodeId, ids, watch.initial(), standstill, clock.instant());
+    core = new DispatcherCore(nodeId, ids, watch.initial(), takeover, clock.instant());
     thread = Thread.ofPlatform().name("dispatcher").unstarted(this::run);
   }
 

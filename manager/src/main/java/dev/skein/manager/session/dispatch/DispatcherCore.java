@@ -7,6 +7,7 @@ import dev.skein.manager.route.session.RoutingFeed;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.session.feed.NodeFeed;
 import dev.skein.manager.session.network.NetworkFeed;
+import dev.skein.manager.session.network.StrandedReplicas;
 import dev.skein.manager.tunnel.session.TunnelFeed;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.upgrade.state.Upgrades;
@@ -72,15 +73,16 @@ public final class DispatcherCore {
   ///
   /// @param selfNodeId the leader's node; agents get its address first
   /// @param ids makes session ids
-  /// @param standstill whether the cluster had no leader for long, or has just started
   public DispatcherCore(
-      String selfNodeId, IdSource ids, ClusterState state, boolean standstill, Instant now) {
+      String selfNodeId, IdSource ids, ClusterState state, Takeover takeover, Instant now) {
     this.selfNodeId = selfNodeId;
     this.ids = ids;
     this.state = state;
     timing = timing(state);
     reports = new ReportHandler(sessions, state, timing.period());
-    heartbeats = new HeartbeatMonitor(state, timing, standstill, sessions::warn, this::probe, now);
+    var hosts = new HostWatch(this::probeIfOfUse);
+    heartbeats =
+        new HeartbeatMonitor(state, timing, takeover, sessions::warn, this::probe, hosts, now);
     mesh = new MeshTable(state);
     networks =
         new NetworkFeed(
@@ -242,6 +244,12 @@ public final class DispatcherCore {
     if (node != null && heartbeats.hasStoredRestart(node)) {
       sessions.send(
           session, DispatcherMessage.newBuilder().setRestarting(Restarting.getDefaultInstance()));
+    }
+  }
+
+  private void probeIfOfUse(String nodeId) {
+    if (StrandedReplicas.couldBeOn(state, nodeId)) {
+      probe(nodeId);
     }
   }
 

@@ -20,7 +20,8 @@ import java.util.List;
 ///   which may be a fourth period later. They get a fifth period to connect, and more time per
 ///   node, because a thousand handshakes take seconds. While sessions still open, the leader calls
 ///   no node down: the silent ones may be waiting for their turn. That time is per node too, so a
-///   small cluster hardly waits.
+///   small cluster hardly waits. The former leader's own agent knows at once, and gets the three
+///   periods of any silent node.
 /// - After a standstill, the managers have just started or had no quorum for long. The nodes'
 ///   daemons are probably starting too, or look for a leader only now and then. They get longer:
 ///   moving a late node's tasks is worse than detecting a dead node late.
@@ -31,6 +32,7 @@ import java.util.List;
 /// @param closed time to return after an orderly close
 /// @param unknown time after which a new leader says that it has not heard of a node
 /// @param takeover time that a new leader gives nodes to connect
+/// @param deposed the same for the former leader's node
 /// @param standstill the same for the first leader after a standstill
 /// @param late maximum delay of the leader at which it still judges a deadline
 /// @param lull time without a new session after which a new leader takes its nodes to be back
@@ -43,6 +45,7 @@ public record DispatcherTiming(
     Duration closed,
     Duration unknown,
     Duration takeover,
+    Duration deposed,
     Duration standstill,
     Duration late,
     Duration lull,
@@ -65,6 +68,7 @@ public record DispatcherTiming(
         period.multipliedBy(CLOSED_PERIODS),
         period,
         period.multipliedBy(TAKEOVER_PERIODS).plus(handshakes),
+        period.multipliedBy(Defaults.HEARTBEATS_MISSED).plus(handshakes),
         period.multipliedBy(STANDSTILL_PERIODS).plus(handshakes),
         period.dividedBy(2),
         Collections.min(List.of(handshakes.multipliedBy(2), LULL_MAX)),

@@ -65,6 +65,7 @@ final class HeartbeatMonitor {
   private final NodeCopies copies = new NodeCopies();
   private final BiConsumer<String, String> warn;
   private final Consumer<String> probe;
+  private final HostWatch hosts;
   private Instant returnsEndBy;
   // No node is down before this time, because nodes are returning to this leader.
   private Instant returningUntil = Instant.MIN;
@@ -102,29 +103,40 @@ final class HeartbeatMonitor {
     private int postponed;
   }
 
-  /// @param standstill whether the cluster had no leader for long, or has just started
   /// @param warn takes a node's id and a warning for operators
-  /// @param probe takes the id of a node whose host is to be probed
+  /// @param probe takes the id of a restarting node whose host is to be probed
+  /// @param hosts watches the hosts of the other nodes that have no session
   HeartbeatMonitor(
       ClusterState state,
       DispatcherTiming timing,
-      boolean standstill,
+      Takeover takeover,
       BiConsumer<String, String> warn,
       Consumer<String> probe,
+      HostWatch hosts,
       Instant now) {
     this.timing = timing;
     this.warn = warn;
     this.probe = probe;
+    this.hosts = hosts;
     this.featureLevel = FeatureLevels.level(state.cluster());
     this.tunnelPhase = ClusterTunnel.phase(state);
-    var usual = standstill ? timing.standstill() : timing.takeover();
+    var usual = takeover.standstill() ? timing.standstill() : timing.takeover();
     returnsEndBy = now.plus(usual).plus(timing.lull().multipliedBy(LULLS_MAX));
     judgedUntil = returnsEndBy.plus(timing.lull());
     var owners = VolumeStandbys.all(state).stream().map(VolumeJob::getSourceNodeId).toList();
     for (var node : state.nodes().values()) {
       var rejoin = timeToRejoin(state.cluster(), node);
-      expect(node, rejoin.compareTo(usual) > 0 ? rejoin : usual, now);
-      if (standstill && owners.contains(node.getId())) {
+      var wait = takeover.isFrom(node) ? timing.deposed() : usual;
+      expect(node, rejoin.compareTo(wait) > 0 ? rejoin : wait, now);
+      if (takeover.isFrom(node) && !NodeStates.isDown(node)) {
+        hosts.watch(node.getId(), timing.period(), now);
+      } else if (NodeStates.hostAnswers(node)) {
+        var entry = Objects.requireNonNull(entries.get(node.getId()));
+        become(node.getId(), entry, NodeState.NODE_STATE_DOWN, node.getStatus().getMessage());
+        hosts.watch(node.getId(), timing.period(), now);
+        hosts.answered(node.getId());
+      }
+      if (takeover.standstill() && owners.contains(node.getId())) {
         Objects.requireNonNull(entries.get(node.getId())).awaitedSince = now;
         if (NodeStates.isDown(node)) {
           writes.mark(node.getId());
@@ -179,6 +191,7 @@ final class HeartbeatMonitor {
   void forget(String nodeId) {
     entries.remove(nodeId);
     writes.forget(nodeId);
+    hosts.forget(nodeId);
     copies.forget(nodeId);
   }
 
@@ -204,6 +217,7 @@ final class HeartbeatMonitor {
     entry.seenAddr = NumericAddress.parse(source).equals(NumericAddress.parse(addr)) ? "" : source;
     entry.unknownAt = null;
     entry.shuttingDown = false;
+    hosts.forget(nodeId);
     become(nodeId, entry, NodeState.NODE_STATE_READY, "");
     watch(nodeId, entry, now.plus(timing.silent()));
     writes.mark(nodeId);
@@ -261,6 +275,7 @@ final class HeartbeatMonitor {
     var entry = entries.get(nodeId);
     if (entry != null) {
       entry.deadline = null;
+      hosts.forget(nodeId);
       become(nodeId, entry, NodeState.NODE_STATE_DOWN, "the node left the swarm");
     }
   }
@@ -322,9 +337,12 @@ final class HeartbeatMonitor {
         && node.getStatus().getMessage().equals(entry.message);
   }
 
-  /// Records that the host of a restarting node lives. From now on its silence means death; until
-  /// now it could be a firewall's doing.
+  /// Records that a node's host lives. If the node restarts, its silence means death from now on;
+  /// until now it could be a firewall's doing.
   void hostAnswered(String nodeId, Instant now) {
+    if (hosts.answered(nodeId)) {
+      writes.mark(nodeId);
+    }
     var entry = entries.get(nodeId);
     if (entry != null && entry.restartUntil != null && now.isBefore(entry.restartUntil)) {
       entry.postponed = 0;
@@ -334,6 +352,7 @@ final class HeartbeatMonitor {
   }
 
   private void wasShutDown(String nodeId, Entry entry) {
+    hosts.forget(nodeId);
     entry.deadline = null;
     become(nodeId, entry, NodeState.NODE_STATE_DOWN, ReleasedSentences.NODE_SHUT_DOWN);
     entry.code = NodeCode.NODE_CODE_SHUT_DOWN;
@@ -356,6 +375,7 @@ final class HeartbeatMonitor {
         entry,
         NodeState.NODE_STATE_DISCONNECTED,
         inOrder ? "the node's agent was stopped" : "the connection to the node broke");
+    hosts.watch(nodeId, timing.period(), now);
     var patience = now.plus(inOrder ? timing.closed() : timing.broken());
     var silent = entry.deadline;
     // A broken session never extends the deadline that the last heartbeat set.
@@ -378,6 +398,7 @@ final class HeartbeatMonitor {
     if (first != null && now.isAfter(first.at.plus(timing.late()))) {
       postpone(now.plus(timing.period()));
     }
+    hosts.tick(timing.period(), now).forEach(writes::mark);
     var down = new ArrayList<String>();
     while (!deadlines.isEmpty() && !now.isBefore(deadlines.element().at)) {
       var next = deadlines.remove();
@@ -429,6 +450,7 @@ final class HeartbeatMonitor {
       wasShutDown(id, entry);
       return;
     }
+    hosts.watch(id, timing.period(), now);
     entry.deadline = null;
     become(
         id,
@@ -513,6 +535,10 @@ final class HeartbeatMonitor {
               .setShuttingDown(entry.shuttingDown && entry.state != NodeState.NODE_STATE_DOWN);
       if (MessageCodes.areStored(featureLevel)) {
         next.setMessageCode(entry.code);
+      }
+      if (featureLevel >= Feature.FEATURE_MEANINGS_VALUE) {
+        next.setHostAnswers(
+            entry.state == NodeState.NODE_STATE_DOWN && hosts.answers(node.getId()));
       }
       if (awaitsTunnel(entry, node)) {
         next.setState(NodeState.NODE_STATE_UNKNOWN)
@@ -613,6 +639,7 @@ final class HeartbeatMonitor {
   /// The time of the next check or write, or null.
   @Nullable Instant wakeAt() {
     var deadline = deadlines.peek();
-    return Times.earlier(writes.wakeAt(), deadline == null ? null : deadline.at);
+    return Times.earlier(
+        Times.earlier(writes.wakeAt(), hosts.wakeAt()), deadline == null ? null : deadline.at);
   }
 }

@@ -1,11 +1,14 @@
 package dev.skein.manager.session.dispatch;
 
+import static java.util.stream.Collectors.toSet;
+
 import dev.skein.common.time.Times;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.manager.session.network.StrandedReplicas;
 import dev.skein.model.access.ApiToken;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.KeptDefaults;
@@ -45,6 +48,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// The routing mesh's table: the endpoints of each service that has routes, or publishes ports in
@@ -52,7 +56,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// An endpoint is a RUNNING task on a node that is not down. It is draining if the task is
 /// unhealthy or no longer wanted, else ready. A task whose name server is in a restarting daemon is
-/// draining too, unless its service has no other. The table follows from the replicated state, so a
+/// draining too, unless its service has no other. [Stranded replicas][StrandedReplicas] are
+/// endpoints of a service that has nothing else. The table follows from the replicated state, so a
 /// new leader's equals the old one's. Not thread-safe.
 final class MeshTable {
 
@@ -113,15 +118,17 @@ final class MeshTable {
       }
       var task = change.of(Kinds.TASK);
       if (task != null) {
-        if (isVisible(task.before()) || isVisible(task.after())) {
+        if (runs(task.before()) || runs(task.after())) {
           dirty.add(task.object().getServiceId());
         }
       } else if (change.is(Kinds.SERVICE)) {
         dirty.add(change.id());
       } else if (change.of(Kinds.NODE) instanceof ObjectChange<Node>(_, var before, var after)
-          && (!reach(before).equals(reach(after)) || restarts(before) != restarts(after))) {
+          && (!reach(before).equals(reach(after))
+              || restarts(before) != restarts(after)
+              || hostAnswers(before) != hostAnswers(after))) {
         for (var there : commit.after().tasksOfNode(change.id())) {
-          if (isVisible(there)) {
+          if (runs(there)) {
             dirty.add(there.getServiceId());
           }
         }
@@ -130,11 +137,16 @@ final class MeshTable {
     refresh(commit.after());
   }
 
-  private static boolean isVisible(@Nullable Task task) {
-    return task != null
-        && TaskStates.isRunning(task)
-        && !TaskStates.standsBy(task)
-        && !task.getVolumesMoved();
+  private static boolean runs(@Nullable Task task) {
+    return task != null && TaskStates.isRunning(task);
+  }
+
+  private static boolean isVisible(Task task) {
+    return runs(task) && !TaskStates.standsBy(task) && !task.getVolumesMoved();
+  }
+
+  private static boolean hostAnswers(@Nullable Node node) {
+    return node != null && NodeStates.hostAnswers(node);
   }
 
   private static boolean restarts(@Nullable Node node) {
@@ -261,34 +273,56 @@ final class MeshTable {
     if (Defaults.scalesToZero(service.getSpec()) && !service.getStopped()) {
       mesh.setHoldTime(Times.proto(Defaults.AUTOSCALE_HOLD));
     }
+    addEndpoints(
+        state,
+        mesh,
+        task ->
+            published(
+                wanted,
+                withFormerPorts(
+                    task, formerTargets.getOrDefault(task.getSpecVersion(), Map.of()))));
+    return mesh.build();
+  }
+
+  private static void addEndpoints(
+      ClusterState state, MeshService.Builder mesh, Function<Task, List<PortConfig>> ports) {
+    var ready = new HashSet<String>();
     var impaired = new HashSet<String>();
-    for (var task : state.tasksOfService(service.getId())) {
-      if (!isVisible(task)) {
-        continue;
-      }
-      var address = reach(state.node(task.getNodeId()));
-      if (!address.isEmpty()) {
-        var told =
-            withFormerPorts(task, formerTargets.getOrDefault(task.getSpecVersion(), Map.of()));
-        mesh.addEndpoints(
-            MeshEndpoint.newBuilder()
-                .setTaskId(task.getId())
-                .setAddr(address)
-                .addAllPorts(published(wanted, told))
-                .setDraining(!TaskStates.wantsToRun(task) || isUnhealthy(task.getStatus())));
-        if (restarts(state.node(task.getNodeId())) && needsDaemon(task)) {
+    var stranded = new ArrayList<Task>();
+    for (var task : state.tasksOfService(mesh.getServiceId())) {
+      var node = state.node(task.getNodeId());
+      if (isVisible(task) && !reach(node).isEmpty()) {
+        var isReady = TaskStates.wantsToRun(task) && !isUnhealthy(task.getStatus());
+        mesh.addEndpoints(endpoint(state, task, ports).setDraining(!isReady));
+        if (isReady) {
+          ready.add(task.getId());
+        }
+        if (restarts(node) && needsDaemon(task)) {
           impaired.add(task.getId());
         }
+      } else if (StrandedReplicas.isStranded(state, task)) {
+        stranded.add(task);
       }
     }
-    if (!impaired.isEmpty()
-        && mesh.getEndpointsList().stream()
-            .anyMatch(each -> !each.getDraining() && !impaired.contains(each.getTaskId()))) {
+    if (!impaired.isEmpty() && !impaired.containsAll(ready)) {
       mesh.getEndpointsBuilderList().stream()
           .filter(each -> impaired.contains(each.getTaskId()))
           .forEach(each -> each.setDraining(true));
     }
-    return mesh.build();
+    // Beside their own successors they stay as draining, so that their requests can end.
+    if (stranded.stream().map(Task::getStandbyFor).collect(toSet()).containsAll(ready)) {
+      for (var task : stranded) {
+        mesh.addEndpoints(endpoint(state, task, ports).setDraining(!ready.isEmpty()));
+      }
+    }
+  }
+
+  private static MeshEndpoint.Builder endpoint(
+      ClusterState state, Task task, Function<Task, List<PortConfig>> ports) {
+    return MeshEndpoint.newBuilder()
+        .setTaskId(task.getId())
+        .setAddr(Objects.requireNonNull(state.node(task.getNodeId())).getStatus().getAddr())
+        .addAllPorts(ports.apply(task));
   }
 
   /// The task's ports. One that lacks the new target port of a route serves it on the former one.

@@ -116,6 +116,7 @@ public final class NetworkMembers {
             .addNames(Slot.taskName(service.getSpec().getName(), task))
             .setReady(mayServe && status.getState() == TaskState.TASK_STATE_RUNNING)
             .setDeposed(NodeStates.isDown(node) && isDeposed(state, task))
+            .setStranded(StrandedReplicas.isStranded(state, task))
             .setStarting(
                 mayServe
                     && status.getState() == TaskState.TASK_STATE_STARTING

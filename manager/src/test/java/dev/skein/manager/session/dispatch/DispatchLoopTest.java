@@ -39,7 +39,13 @@ final class DispatchLoopTest {
     var logs = new LogBroker(ids, () -> now);
     loop =
         new DispatchLoop(
-            "m1", world.store, ids, () -> now, logs, new ClusterStats(() -> now), false);
+            "m1",
+            world.store,
+            ids,
+            () -> now,
+            logs,
+            new ClusterStats(() -> now),
+            new Takeover(false, ""));
     logs.begin(world.store, loop::execute, loop::send);
   }
 

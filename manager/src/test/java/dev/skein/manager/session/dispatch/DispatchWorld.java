@@ -60,6 +60,7 @@ public final class DispatchWorld {
   // What the log refuses beyond its own limits.
   Predicate<Change> tooLarge = change -> false;
   boolean standstill;
+  String formerLeader = "";
   // Where new sessions come from.
   String source = "";
   Instant now = START;
@@ -68,7 +69,12 @@ public final class DispatchWorld {
   private long sessions;
 
   private DispatcherCore begin() {
-    return new DispatcherCore("m1", new IdSource(new Random(1)), store.state(), standstill, now);
+    return new DispatcherCore(
+        "m1",
+        new IdSource(new Random(1)),
+        store.state(),
+        new Takeover(standstill, formerLeader),
+        now);
   }
 
   DispatcherCore core() {

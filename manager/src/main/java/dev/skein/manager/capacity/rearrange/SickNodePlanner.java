@@ -23,10 +23,7 @@ import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
-import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 
 /// Moves replicas away from a node that can't serve or start them, if a healthy node can take them.
 ///
@@ -44,7 +41,7 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, now);
     var histories = dirty.histories(state);
-    for (var slot : toLookAt(state, dirty)) {
+    for (var slot : dirty.slotsWithThoseOfSickNodes(state)) {
       var history = histories.of(slot);
       for (var task : history.tasks()) {
         var node = TaskStates.isPlaced(task) ? state.node(task.getNodeId()) : null;
@@ -54,22 +51,6 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
       }
     }
     return round.plan.build();
-  }
-
-  /// Any node's change may give the replicas of a sick node a target, or end the time in which most
-  /// nodes are sick.
-  private static Set<Slot> toLookAt(ClusterState state, DirtyKeys dirty) {
-    var sick = dirty.nodes().isEmpty() ? List.<Node>of() : SickNodes.of(state);
-    if (sick.isEmpty()) {
-      return dirty.slots();
-    }
-    var slots = new LinkedHashSet<>(dirty.slots());
-    sick.stream()
-        .filter(NodeConditions::failsStarts)
-        .flatMap(node -> state.tasksOfNode(node.getId()).stream())
-        .filter(TaskStates::isPlaced)
-        .forEach(task -> slots.add(Slot.of(task)));
-    return slots;
   }
 
   private final class Round {

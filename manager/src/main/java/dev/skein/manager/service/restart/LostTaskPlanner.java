@@ -71,7 +71,7 @@ public final class LostTaskPlanner implements Planner {
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, now, Plan.builder());
     var histories = dirty.histories(state);
-    for (var slot : dirty.slots()) {
+    for (var slot : dirty.slotsWithThoseOfSickNodes(state)) {
       var history = histories.of(slot);
       var hasReturned = false;
       for (var task : history.tasks()) {

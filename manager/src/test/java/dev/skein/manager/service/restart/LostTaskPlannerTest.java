@@ -147,18 +147,36 @@ class LostTaskPlannerTest {
   @Test
   void theTaskOfANodeThatFlapsServesUntilItsSuccessorHasProvenItself() {
     var task = hiccup();
-    var returned = Times.timestamp(world.now());
-    world.node(
-        "a",
-        node ->
-            node.setStatus(
-                node.getStatus().toBuilder().addAllReturns(List.of(returned, returned, returned))));
+    flap("a");
 
     world.passWorking(Duration.ofSeconds(5));
     assertThat(told(task)).isEqualTo(TaskState.TASK_STATE_RUNNING);
     world.passWorking(LostTaskPlanner.YOUTH.plusSeconds(5));
 
     assertThat(world.live("web")).extracting(Task::getNodeId).containsExactly("b");
+  }
+
+  @Test
+  void itStaysOnceMostNodesAreSickAlsoIfAnUnrelatedNodeHasTippedThat() {
+    var task = hiccup();
+    world.nodes("c", "d");
+    flap("a");
+    flap("c");
+    world.passWorking(Duration.ofSeconds(5));
+    assertThat(world.live("web")).hasSize(2);
+
+    world.nodeState("d", NodeState.NODE_STATE_DOWN).work();
+
+    assertThat(world.live("web")).extracting(Task::getId).containsExactly(task.getId());
+  }
+
+  private void flap(String name) {
+    var returned = Times.timestamp(world.now());
+    world.node(
+        name,
+        node ->
+            node.setStatus(
+                node.getStatus().toBuilder().addAllReturns(List.of(returned, returned, returned))));
   }
 
   @Test

@@ -287,6 +287,21 @@ final class MachineFaultChecks {
           assertThat(scene.w2.answers()).isFalse();
           assertThat(web).anyMatch(process -> ProcFs.alive(process.id()));
         });
+    scene.awaitWhole();
+    scene.during(
+        "kill",
+        scene.w1,
+        Map.of(),
+        () -> {
+          Await.soon(
+              "its task is given up",
+              () -> assertThatThrownBy(() -> scene.id("third")).hasMessageContaining("no running"));
+          for (var i = 0; i < 10; i++) {
+            assertThat(outcome(millis -> scene.between("web", "third", millis), ANSWER_MILLIS))
+                .as("the last replica, through its virtual address")
+                .isEqualTo("answered");
+          }
+        });
   }
 
   private static void killWhileConnecting(FaultScene scene) throws Exception {

@@ -1,19 +1,16 @@
 package dev.skein.manager.plan;
 
 import com.google.protobuf.Message;
-import dev.skein.manager.node.state.SickNodes;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.proto.v1.Config;
-import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
 import java.util.Collections;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Set;
 
 /// The keys that may have changed, in the order first marked. Not thread-safe.
@@ -183,20 +180,6 @@ public final class DirtyKeys {
   /// [Wakeup]. A round is limited; further slots follow in the next.
   public Set<Slot> slots() {
     return Collections.unmodifiableSet(slots);
-  }
-
-  /// The [#slots], and after any node's change also those of the sick nodes. Such a change may give
-  /// their replicas a target, or decide whether [most nodes are sick][SickNodes#areMost].
-  public Set<Slot> slotsWithThoseOfSickNodes(ClusterState state) {
-    var sick = nodes.isEmpty() ? List.<Node>of() : SickNodes.of(state);
-    if (sick.isEmpty()) {
-      return slots();
-    }
-    var all = new LinkedHashSet<>(slots);
-    for (var node : sick) {
-      state.tasksOfNode(node.getId()).forEach(task -> all.add(Slot.of(task)));
-    }
-    return all;
   }
 
   /// The ids of the marked tasks, which may be gone.

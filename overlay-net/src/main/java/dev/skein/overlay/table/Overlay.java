@@ -43,7 +43,7 @@ public final class Overlay {
       service.getNamesList().forEach(name -> add(servicesByName, lower(name), service));
     }
     var starting = new HashMap<String, List<NetworkEndpoint>>();
-    var stranded = new HashMap<String, List<NetworkEndpoint>>();
+    var unattended = new HashMap<String, List<NetworkEndpoint>>();
     for (var endpoint : endpoints.values()) {
       endpoint.getNamesList().forEach(name -> add(endpointsByName, lower(name), endpoint));
       add(endpointsByName, Networks.shortId(endpoint.getId()), endpoint);
@@ -51,13 +51,13 @@ public final class Overlay {
         deposed.addAll(endpoint.getAddressesList());
       } else if (endpoint.getReady()) {
         add(readyByService, endpoint.getServiceId(), endpoint);
-      } else if (endpoint.getStranded()) {
-        add(stranded, endpoint.getServiceId(), endpoint);
+      } else if (endpoint.getUnattended()) {
+        add(unattended, endpoint.getServiceId(), endpoint);
       } else if (endpoint.getStarting() && answersEarly(endpoint)) {
         add(starting, endpoint.getServiceId(), endpoint);
       }
     }
-    stranded.forEach(readyByService::putIfAbsent);
+    unattended.forEach(readyByService::putIfAbsent);
     starting.forEach(readyByService::putIfAbsent);
   }
 

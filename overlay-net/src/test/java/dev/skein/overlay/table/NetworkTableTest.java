@@ -32,12 +32,12 @@ class NetworkTableTest {
   }
 
   @Test
-  void aStrandedTaskServesOnlyWhileNoneIsReady() {
+  void anUnattendedTaskServesOnlyWhileNoneIsReady() {
     var update = NetworkUpdate.newBuilder().setComplete(true);
     var network = update.addNetworksBuilder().setNetworkId("n");
     network.getNetworkBuilder().setId("n");
     var web = network.addServicesBuilder().setServiceId("web").setAnswersEarly(true).build();
-    network.addEndpointsBuilder().setId("old").setServiceId("web").setStranded(true);
+    network.addEndpointsBuilder().setId("old").setServiceId("web").setUnattended(true);
     var successor = network.addEndpointsBuilder().setId("new").setServiceId("web");
 
     successor.setStarting(true);

@@ -8,8 +8,8 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
-import dev.skein.manager.plan.schedule.Replicas;
 import dev.skein.manager.plan.schedule.TrialPlacement;
+import dev.skein.manager.service.replica.Replicas;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.node.NodeConditions;
@@ -41,7 +41,7 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, now);
     var histories = dirty.histories(state);
-    for (var slot : dirty.slotsWithThoseOfSickNodes(state)) {
+    for (var slot : SickNodes.slotsToLookAt(state, dirty)) {
       var history = histories.of(slot);
       for (var task : history.tasks()) {
         var node = TaskStates.isPlaced(task) ? state.node(task.getNodeId()) : null;

@@ -7,8 +7,8 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
-import dev.skein.manager.plan.schedule.Replicas;
 import dev.skein.manager.plan.schedule.RequirementsCache;
+import dev.skein.manager.service.replica.Replicas;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
@@ -71,7 +71,7 @@ public final class LostTaskPlanner implements Planner {
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, now, Plan.builder());
     var histories = dirty.histories(state);
-    for (var slot : dirty.slotsWithThoseOfSickNodes(state)) {
+    for (var slot : SickNodes.slotsToLookAt(state, dirty)) {
       var history = histories.of(slot);
       var hasReturned = false;
       for (var task : history.tasks()) {

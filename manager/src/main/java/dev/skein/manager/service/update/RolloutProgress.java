@@ -2,8 +2,8 @@ package dev.skein.manager.service.update;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.plan.RecordedWait;
-import dev.skein.manager.plan.schedule.Replicas;
 import dev.skein.manager.plan.schedule.RequirementsCache;
+import dev.skein.manager.service.replica.Replicas;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;

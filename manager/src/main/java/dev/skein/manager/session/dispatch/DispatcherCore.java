@@ -5,9 +5,9 @@ import dev.skein.manager.floating.session.FloatingFeed;
 import dev.skein.manager.image.session.ImageFeed;
 import dev.skein.manager.route.session.RoutingFeed;
 import dev.skein.manager.route.state.ClusterRoutes;
+import dev.skein.manager.service.replica.UnattendedReplicas;
 import dev.skein.manager.session.feed.NodeFeed;
 import dev.skein.manager.session.network.NetworkFeed;
-import dev.skein.manager.session.network.StrandedReplicas;
 import dev.skein.manager.tunnel.session.TunnelFeed;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.upgrade.state.Upgrades;
@@ -248,7 +248,7 @@ public final class DispatcherCore {
   }
 
   private void probeIfOfUse(String nodeId) {
-    if (StrandedReplicas.couldBeOn(state, nodeId)) {
+    if (UnattendedReplicas.couldBeOn(state, nodeId)) {
       probe(nodeId);
     }
   }

@@ -7,8 +7,8 @@ import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.manager.service.replica.UnattendedReplicas;
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.manager.session.network.StrandedReplicas;
 import dev.skein.model.access.ApiToken;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.KeptDefaults;
@@ -56,7 +56,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// An endpoint is a RUNNING task on a node that is not down. It is draining if the task is
 /// unhealthy or no longer wanted, else ready. A task whose name server is in a restarting daemon is
-/// draining too, unless its service has no other. [Stranded replicas][StrandedReplicas] are
+/// draining too, unless its service has no other. [Unattended replicas][UnattendedReplicas] are
 /// endpoints of a service that has nothing else. The table follows from the replicated state, so a
 /// new leader's equals the old one's. Not thread-safe.
 final class MeshTable {
@@ -288,7 +288,7 @@ final class MeshTable {
       ClusterState state, MeshService.Builder mesh, Function<Task, List<PortConfig>> ports) {
     var ready = new HashSet<String>();
     var impaired = new HashSet<String>();
-    var stranded = new ArrayList<Task>();
+    var unattended = new ArrayList<Task>();
     for (var task : state.tasksOfService(mesh.getServiceId())) {
       var node = state.node(task.getNodeId());
       if (isVisible(task) && !reach(node).isEmpty()) {
@@ -300,8 +300,8 @@ final class MeshTable {
         if (restarts(node) && needsDaemon(task)) {
           impaired.add(task.getId());
         }
-      } else if (StrandedReplicas.isStranded(state, task)) {
-        stranded.add(task);
+      } else if (UnattendedReplicas.isUnattended(state, task)) {
+        unattended.add(task);
       }
     }
     if (!impaired.isEmpty() && !impaired.containsAll(ready)) {
@@ -310,8 +310,8 @@ final class MeshTable {
           .forEach(each -> each.setDraining(true));
     }
     // Beside their own successors they stay as draining, so that their requests can end.
-    if (stranded.stream().map(Task::getStandbyFor).collect(toSet()).containsAll(ready)) {
-      for (var task : stranded) {
+    if (unattended.stream().map(Task::getStandbyFor).collect(toSet()).containsAll(ready)) {
+      for (var task : unattended) {
         mesh.addEndpoints(endpoint(state, task, ports).setDraining(!ready.isEmpty()));
       }
     }

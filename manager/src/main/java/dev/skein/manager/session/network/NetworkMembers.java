@@ -2,6 +2,7 @@ package dev.skein.manager.session.network;
 
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.rpc.ManagerChannels;
+import dev.skein.manager.service.replica.UnattendedReplicas;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.TemplateExpander;
@@ -116,7 +117,7 @@ public final class NetworkMembers {
             .addNames(Slot.taskName(service.getSpec().getName(), task))
             .setReady(mayServe && status.getState() == TaskState.TASK_STATE_RUNNING)
             .setDeposed(NodeStates.isDown(node) && isDeposed(state, task))
-            .setStranded(StrandedReplicas.isStranded(state, task))
+            .setUnattended(UnattendedReplicas.isUnattended(state, task))
             .setStarting(
                 mayServe
                     && status.getState() == TaskState.TASK_STATE_STARTING

@@ -1,6 +1,5 @@
-package dev.skein.manager.session.network;
+package dev.skein.manager.service.replica;
 
-import dev.skein.manager.plan.schedule.Replicas;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.HealthState;
@@ -12,10 +11,10 @@ import dev.skein.state.ClusterState;
 ///
 /// A replica that owns something, such as a volume, is never among them: its owner may be restoring
 /// it elsewhere.
-public final class StrandedReplicas {
-  private StrandedReplicas() {}
+public final class UnattendedReplicas {
+  private UnattendedReplicas() {}
 
-  public static boolean isStranded(ClusterState state, Task task) {
+  public static boolean isUnattended(ClusterState state, Task task) {
     var node = state.node(task.getNodeId());
     return node != null
         // A task stands by for a moment after its node's return.

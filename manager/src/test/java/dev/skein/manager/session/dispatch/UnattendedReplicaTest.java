@@ -25,7 +25,7 @@ import org.junit.jupiter.api.Test;
 
 /// The only replica of `web` runs on n1, whose machine outlives its daemon. The node n2 has
 /// visitors.
-class StrandedReplicaTest {
+class UnattendedReplicaTest {
   private final DispatchWorld world = new DispatchWorld();
   private long n1;
   private long n2;
@@ -65,7 +65,7 @@ class StrandedReplicaTest {
     return world.sentTo(n2).stream()
         .filter(DispatcherMessage::hasMesh)
         .flatMap(message -> message.getMesh().getServicesList().stream())
-        .map(StrandedReplicaTest::endpoints)
+        .map(UnattendedReplicaTest::endpoints)
         .toList();
   }
 
@@ -160,7 +160,7 @@ class StrandedReplicaTest {
   }
 
   @Test
-  void itsNetworksLearnThatItIsStranded() {
+  void itsNetworksLearnThatItIsUnattended() {
     found(FeatureLevels.PROGRAM);
     world.change(
         ChangeSets.create(Kinds.NETWORK, Network.newBuilder().setId("net").build()).toBuilder());
@@ -172,7 +172,7 @@ class StrandedReplicaTest {
     assertThat(NetworkMembers.detail(world.store.state(), "net", _ -> true).getEndpointsList())
         .singleElement()
         .returns(false, NetworkEndpoint::getReady)
-        .returns(true, NetworkEndpoint::getStranded);
+        .returns(true, NetworkEndpoint::getUnattended);
   }
 
   @Test

@@ -1,4 +1,4 @@
-package dev.skein.manager.plan.schedule;
+package dev.skein.manager.service.replica;
 
 import dev.skein.manager.network.FixedAddresses;
 import dev.skein.manager.service.state.ServiceStates;

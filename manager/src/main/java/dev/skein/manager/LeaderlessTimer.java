@@ -16,6 +16,10 @@ final class LeaderlessTimer {
   /// Elections are much shorter than this. Until then, the agents' retry pauses are still short.
   static final Duration LONG = Duration.ofSeconds(5);
 
+  /// Until then, an agent tries again within a second, so the former leader's node needs no more
+  /// time than any other silent node.
+  static final Duration BRIEF = Duration.ofSeconds(2);
+
   private final InstantSource clock;
   private final Instant startedAt;
 
@@ -56,7 +60,11 @@ final class LeaderlessTimer {
 
   /// What this manager knows if it begins to lead now.
   Takeover takeover() {
+    return new Takeover(exceeds(LONG), exceeds(BRIEF) ? "" : formerLeader);
+  }
+
+  private boolean exceeds(Duration length) {
     var from = since;
-    return new Takeover(from != null && from.isBefore(clock.instant().minus(LONG)), formerLeader);
+    return from != null && from.isBefore(clock.instant().minus(length));
   }
 }

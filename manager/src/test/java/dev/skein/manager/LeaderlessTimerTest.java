@@ -24,7 +24,16 @@ final class LeaderlessTimerTest {
     absence.end("m2");
     absence.begin();
     assertThat(absence.takeover().standstill()).isFalse();
+  }
+
+  @Test
+  void theFormerLeaderIsNamedOnlyAfterAQuickElection() {
+    absence.end("m2");
+    absence.begin();
+    pass(LeaderlessTimer.BRIEF);
     assertThat(absence.takeover().formerLeader()).isEqualTo("m2");
+    pass(Duration.ofMillis(1));
+    assertThat(absence.takeover().formerLeader()).isEmpty();
   }
 
   private void pass(Duration time) {

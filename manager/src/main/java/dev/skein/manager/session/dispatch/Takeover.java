@@ -5,10 +5,9 @@ import dev.skein.proto.v1.Node;
 /// What a new leader knows of the time before its election.
 ///
 /// @param standstill whether the cluster had no leader for long, or has just started
-/// @param formerLeader the Raft id of the manager that led last; empty if unknown
+/// @param formerLeader the Raft id of the manager that led until a moment ago, or empty
 public record Takeover(boolean standstill, String formerLeader) {
 
-  /// Whether the node led until a moment ago.
   boolean isFrom(Node node) {
     return !standstill
         && !formerLeader.isEmpty()

@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.regex.Matcher;
@@ -257,6 +258,21 @@ final class RaftLogCheck {
     return segments;
   }
 
+  /// Whether the bad record belongs to a last write that a full disk has cut short. Ratis writes
+  /// the stored part of that write once more when it closes the file, if there is room by then.
+  private static boolean endsTwice(byte[] bytes, int position) {
+    int first = Math.ceilDiv(position, SECTOR_BYTES) * SECTOR_BYTES;
+    for (int full = first; full < bytes.length; full += SECTOR_BYTES) {
+      int start = full - (bytes.length - full);
+      if (start >= 0
+          && start <= position
+          && Arrays.equals(bytes, start, full, bytes, full, bytes.length)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   /// Returns the index of the segment's last entry.
   private long read(Segment segment) throws IOException {
     goodBytes = 0;
@@ -279,7 +295,7 @@ final class RaftLogCheck {
         if (zero(bytes, position, bytes.length)) {
           break;
         }
-        if (!segment.open() || !torn(bytes, position)) {
+        if (!segment.open() || !(torn(bytes, position) || endsTwice(bytes, position))) {
           throw new RaftStorageException(
               segment.file, "is damaged at byte " + position + ", entry " + next, null);
         }

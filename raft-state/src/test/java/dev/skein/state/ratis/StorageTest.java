@@ -110,6 +110,24 @@ final class StorageTest {
   }
 
   @Test
+  void aWriteThatAFullDiskCutShortAndThatWasRepeatedIsDropped() throws Exception {
+    RaftMember member = writeAndStop(1);
+    Path log = only("log_inprogress_");
+    byte[] bytes = Files.readAllBytes(log);
+    int full = (int) ((position(log) - 1) / 512 * 512);
+    try (var out = Files.newOutputStream(log)) {
+      out.write(bytes, 0, full);
+      out.write(bytes, 8, full - 8);
+    }
+    Files.delete(root.resolve("m1.mark"));
+    try (TestCluster same = new TestCluster(root, Objects.requireNonNull(keyring))) {
+      Member back = same.start(member, List.of(member));
+      assertThat(same.put("new", "1").index()).isPositive();
+      assertThat(back.machine.values()).hasSizeGreaterThan(10);
+    }
+  }
+
+  @Test
   void aDamagedSnapshotIsRefusedWithTheFilesName() throws Exception {
     for (boolean truncate : new boolean[] {false, true}) {
       Path directory = Files.createDirectory(root.resolve("t" + truncate));

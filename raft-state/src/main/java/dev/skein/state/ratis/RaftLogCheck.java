@@ -30,9 +30,9 @@ import org.slf4j.LoggerFactory;
 /// Ratis itself accepts a closed segment that lost its end, drops everything after a partial
 /// record, and starts with a gap after the snapshot. This check allows only one loss: the torn last
 /// write of the open segment, which was never synced, so no acknowledgement depends on it. Such a
-/// write leaves sectors of the zero-filled segment unwritten; a bad record without an unwritten
-/// sector was damaged afterwards. (The distinction follows Alagappan et al., "Protocol-Aware
-/// Recovery for Consensus-Based Storage", FAST 2018.)
+/// write leaves sectors of the zero-filled segment unwritten, or [ends twice][#endsTwice]; any
+/// other bad record was damaged afterwards. (The distinction follows Alagappan et al.,
+/// "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018.)
 final class RaftLogCheck {
   private static final Logger LOG = LoggerFactory.getLogger(RaftLogCheck.class);
   private static final byte[] HEADER = "RaftLog1".getBytes(StandardCharsets.US_ASCII);

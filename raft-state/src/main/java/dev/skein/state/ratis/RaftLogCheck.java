@@ -10,36 +10,28 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import java.util.zip.CRC32C;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
 import org.apache.ratis.util.function.CheckedConsumer;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Reads a stopped member's log before Ratis does, and refuses one that lost entries.
 ///
 /// Ratis itself accepts a closed segment that lost its end, drops everything after a partial
-/// record, and starts with a gap after the snapshot. This check allows only one loss: the torn last
-/// write of the open segment, which was never synced, so no acknowledgement depends on it. Such a
-/// write leaves sectors of the zero-filled segment unwritten, or [ends twice][#endsTwice]; any
-/// other bad record was damaged afterwards. (The distinction follows Alagappan et al.,
-/// "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018.)
+/// record, and starts with a gap after the snapshot. This check allows only one loss: an
+/// [UnfinishedWrite] at the end of the open segment.
 final class RaftLogCheck {
   private static final Logger LOG = LoggerFactory.getLogger(RaftLogCheck.class);
   private static final byte[] HEADER = "RaftLog1".getBytes(StandardCharsets.US_ASCII);
   private static final Pattern CLOSED = Pattern.compile("log_(\\d+)-(\\d+)");
   private static final Pattern OPEN = Pattern.compile("log_inprogress_(\\d+)");
-  private static final int ENTRY_BYTES_MAX = 5 * 1024 * 1024;
-  private static final int SECTOR_BYTES = 512;
 
   /// Summary of the log and the snapshots.
   ///
@@ -93,11 +85,12 @@ final class RaftLogCheck {
       if (bytes.length < HEADER.length || (!segment.open() && segment.end <= index)) {
         continue;
       }
-      ByteBuffer in = ByteBuffer.wrap(bytes).position(HEADER.length);
-      for (LogEntryProto entry = entry(bytes, in); entry != null; entry = entry(bytes, in)) {
+      LogRecord record = LogRecord.at(bytes, HEADER.length);
+      for (LogEntryProto entry = record.entry(bytes); entry != null; entry = record.entry(bytes)) {
         if (entry.getIndex() > index) {
           reader.accept(entry);
         }
+        record = LogRecord.at(bytes, record.end());
       }
     }
   }
@@ -258,50 +251,38 @@ final class RaftLogCheck {
     return segments;
   }
 
-  /// Whether the bad record belongs to a last write that a full disk has cut short. Ratis writes
-  /// the stored part of that write once more when it closes the file, if there is room by then.
-  private static boolean endsTwice(byte[] bytes, int position) {
-    int first = Math.ceilDiv(position, SECTOR_BYTES) * SECTOR_BYTES;
-    for (int full = first; full < bytes.length; full += SECTOR_BYTES) {
-      int start = full - (bytes.length - full);
-      if (start >= 0
-          && start <= position
-          && Arrays.equals(bytes, start, full, bytes, full, bytes.length)) {
-        return true;
-      }
-    }
-    return false;
-  }
-
   /// Returns the index of the segment's last entry.
   private long read(Segment segment) throws IOException {
     goodBytes = 0;
     byte[] bytes = Files.readAllBytes(segment.file);
     ByteBuffer in = ByteBuffer.wrap(bytes);
-    if (segment.open() && zero(bytes, 0, bytes.length)) {
+    if (segment.open() && UnfinishedWrite.isZero(bytes, 0, bytes.length)) {
       return segment.start - 1; // Created, but its header was never written.
     }
     if (bytes.length < HEADER.length
         || !in.slice(0, HEADER.length).equals(ByteBuffer.wrap(HEADER))) {
       throw new RaftStorageException(segment.file, "does not begin as a log segment", null);
     }
-    in.position(HEADER.length);
+    List<Integer> starts = new ArrayList<>();
+    int position = HEADER.length;
     long next = segment.start;
-    while (in.hasRemaining() && (segment.open() || next <= segment.end)) {
-      int position = in.position();
+    while (position < bytes.length && (segment.open() || next <= segment.end)) {
       goodBytes = position;
-      LogEntryProto entry = entry(bytes, in);
+      starts.add(position);
+      LogRecord record = LogRecord.at(bytes, position);
+      LogEntryProto entry = record.entry(bytes);
       if (entry == null || entry.getIndex() != next) {
-        if (zero(bytes, position, bytes.length)) {
+        if (UnfinishedWrite.isZero(bytes, position, bytes.length)) {
           break;
         }
-        if (!segment.open() || !(torn(bytes, position) || endsTwice(bytes, position))) {
+        if (!segment.open() || !UnfinishedWrite.explains(bytes, starts)) {
           throw new RaftStorageException(
               segment.file, "is damaged at byte " + position + ", entry " + next, null);
         }
         cut(segment.file, position, next);
         break;
       }
+      position = record.end();
       next++;
       last = entry.getIndex();
       lastTerm = Math.max(lastTerm, entry.getTerm());
@@ -316,65 +297,6 @@ final class RaftLogCheck {
     return next - 1;
   }
 
-  /// The record at the position: length as a varint, entry, CRC-32C of both. Null if it is bad.
-  private static @Nullable LogEntryProto entry(byte[] bytes, ByteBuffer in) {
-    int start = in.position();
-    int length = varint(in);
-    if (length <= 0 || length > ENTRY_BYTES_MAX || in.remaining() < length + Integer.BYTES) {
-      return null;
-    }
-    int covered = in.position() - start + length;
-    CRC32C crc = new CRC32C();
-    crc.update(bytes, start, covered);
-    if ((int) crc.getValue() != in.getInt(start + covered)) {
-      return null;
-    }
-    try {
-      LogEntryProto entry = LogEntryProto.parser().parseFrom(bytes, in.position(), length);
-      in.position(start + covered + Integer.BYTES);
-      return entry;
-    } catch (InvalidProtocolBufferException e) {
-      return null;
-    }
-  }
-
-  private static int varint(ByteBuffer in) {
-    int value = 0;
-    for (int shift = 0; shift < 35 && in.hasRemaining(); shift += 7) {
-      byte b = in.get();
-      value |= (b & 0x7f) << shift;
-      if (b >= 0) {
-        return value;
-      }
-    }
-    return -1;
-  }
-
-  /// Whether the bad record at the position is a torn write: the file ends within it, or its part
-  /// of some sector is still zero.
-  private static boolean torn(byte[] bytes, int position) {
-    ByteBuffer in = ByteBuffer.wrap(bytes).position(position);
-    int length = varint(in);
-    long end = in.position() + (long) length + Integer.BYTES;
-    if (length < 0 || length > ENTRY_BYTES_MAX) {
-      return false;
-    }
-    if (length > 0 && end > bytes.length) {
-      return true;
-    }
-    int from = position;
-    while (from < end) {
-      int sectorEnd = Math.min(bytes.length, (from / SECTOR_BYTES + 1) * SECTOR_BYTES);
-      // A length of zero means that the record's first sector itself may be unwritten.
-      int to = length == 0 ? sectorEnd : (int) Math.min(sectorEnd, end);
-      if (zero(bytes, from, to)) {
-        return true;
-      }
-      from = sectorEnd;
-    }
-    return false;
-  }
-
   private static void cut(Path file, int position, long entry) throws IOException {
     LOG.warn(
         "{}: entry {} at byte {} was being written when the machine stopped; it is dropped",
@@ -385,15 +307,6 @@ final class RaftLogCheck {
       channel.truncate(position);
       channel.force(true);
     }
-  }
-
-  private static boolean zero(byte[] bytes, int from, int to) {
-    for (int i = from; i < to; i++) {
-      if (bytes[i] != 0) {
-        return false;
-      }
-    }
-    return true;
   }
 
   private static List<Path> list(Path directory) throws IOException {

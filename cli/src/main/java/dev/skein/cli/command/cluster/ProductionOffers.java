@@ -14,6 +14,7 @@ import dev.skein.cli.framework.Subcommand;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.common.file.TextFile;
 import dev.skein.common.time.RealTime;
+import dev.skein.model.volume.RepositoryLocation;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
@@ -211,13 +212,14 @@ public final class ProductionOffers {
     if (url.isEmpty()) {
       return false;
     }
+    var location = RepositoryLocation.parse(url);
     var words = new ArrayList<String>();
     var keys = "";
-    if (url.startsWith("s3:")) {
+    if (location instanceof RepositoryLocation.S3) {
       keys =
           "AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n"
               .formatted(ask(console, "Access key ID: "), askHidden(console, "Secret key: "));
-    } else if (url.startsWith("sftp:")) {
+    } else if (location instanceof RepositoryLocation.Sftp) {
       keys = TextFile.read(askFile(console, "File with a private key for that server only: "));
       words.add("--trust=" + askFile(console, "File with the output of ssh-keyscan for it: "));
     }

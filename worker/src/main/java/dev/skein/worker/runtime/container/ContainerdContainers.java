@@ -38,6 +38,7 @@ import io.grpc.Deadline;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -55,6 +56,13 @@ import org.jspecify.annotations.Nullable;
 /// This daemon's containers in containerd. The container, its files and its process bear the task's
 /// id. Thread-safe; calls block.
 final class ContainerdContainers implements AutoCloseable {
+
+  /// Where containerd leaves an empty directory for a deleted namespace.
+  private static final List<String> LEFT_BEHIND =
+      List.of(
+          "/run/containerd/runc",
+          "/run/containerd/io.containerd.runtime.v2.task",
+          "/var/lib/containerd/io.containerd.runtime.v2.task");
 
   private static final String SPEC = "types.containerd.io/opencontainers/runtime-spec/1/";
   private static final Duration DESCRIBE_LIMIT = Duration.ofSeconds(5);
@@ -421,8 +429,13 @@ final class ContainerdContainers implements AutoCloseable {
       all.delete("images.v1.Images/Delete", image.getName());
     }
     unlessGone("namespaces.v1.Namespaces/Delete", IdRequest.newBuilder().setId(namespace).build());
-    // containerd leaves runc's directory for the namespace's containers behind.
-    Files.deleteIfExists(Path.of("/run/containerd/runc", namespace));
+    for (var parent : LEFT_BEHIND) {
+      try {
+        Files.deleteIfExists(Path.of(parent, namespace));
+      } catch (DirectoryNotEmptyException e) {
+        // containerd removes the bundle of an ended shim at its next start.
+      }
+    }
   }
 
   @Override

@@ -2,6 +2,7 @@ package dev.skein.worker;
 
 import dev.skein.common.net.NumericAddress;
 import dev.skein.host.net.Namespace;
+import dev.skein.host.process.ProcessId;
 import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.IngressMesh;
@@ -14,12 +15,14 @@ import dev.skein.model.network.Networks;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.tunnel.Tunnel;
+import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.concurrent.Executor;
 
 /// Chooses a node's routing mesh, and tells the kernel's mesh the other nodes and the MTU.
@@ -83,6 +86,15 @@ final class NodeMesh {
   /// @param directory the worker's
   static ProxyDirectory proxyDirectory(Path directory) {
     return new ProxyDirectory(directory.resolve("proxy"), directory.resolve(WorkerNode.JOURNAL));
+  }
+
+  /// The numbers of the proxies that run; none if the directory can't be read.
+  static List<Long> proxies(ProxyDirectory directory) {
+    try {
+      return directory.processes().stream().map(ProcessId::pid).toList();
+    } catch (IOException e) {
+      return List.of();
+    }
   }
 
   private synchronized void tellMembers() {

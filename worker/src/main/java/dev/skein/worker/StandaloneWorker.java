@@ -96,7 +96,7 @@ public final class StandaloneWorker implements AutoCloseable {
   }
 
   private void surveyHost() {
-    survey.refresh(hostPorts::given, Set::of);
+    survey.refresh(hostPorts::given, Set::of, List.of());
     hostPorts.reserve(survey.reserved());
   }
 

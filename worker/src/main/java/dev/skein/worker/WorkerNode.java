@@ -5,6 +5,7 @@ import dev.skein.common.net.NumericAddress;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.oci.NodeImages;
 import dev.skein.host.process.Threads;
+import dev.skein.ingress.process.ProxyDirectory;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.network.Networks;
 import dev.skein.overlay.HostTaskNetwork;
@@ -85,6 +86,7 @@ public final class WorkerNode implements AutoCloseable {
   private final TunnelKeyCopy tunnelKey;
   private final HostTaskNetwork hostPorts;
   private final HostSurvey survey;
+  private final ProxyDirectory proxyDirectory;
   private final PeriodicWork surveyor;
   private final NodeNetworks networks;
   private final Capability tunnelCapability;
@@ -138,6 +140,7 @@ public final class WorkerNode implements AutoCloseable {
     hostPorts =
         new HostTaskNetwork(address, config.everyAddress(), config.random(), this::isMeshPort);
     survey = config.newSurvey();
+    proxyDirectory = NodeMesh.proxyDirectory(config.directory());
     surveyor = new PeriodicWork("host-survey", HostSurvey.PERIOD::toNanos, this::surveyAgain);
     networks =
         new NodeNetworks(
@@ -366,7 +369,8 @@ public final class WorkerNode implements AutoCloseable {
 
   /// Returns whether anything has changed.
   private boolean surveyHost() {
-    var changed = survey.refresh(hostPorts::given, ingress::listening);
+    var changed =
+        survey.refresh(hostPorts::given, ingress::listening, NodeMesh.proxies(proxyDirectory));
     hostPorts.reserve(survey.reserved());
     ingress.reserve(survey.reserved());
     return changed;

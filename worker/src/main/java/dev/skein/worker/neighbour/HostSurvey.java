@@ -72,7 +72,9 @@ public final class HostSurvey implements AutoCloseable {
   ///
   /// @param ofTasks the ports that the node's tasks have, as [NodePorts#text] writes them
   /// @param ofMesh the same for its mesh
-  public synchronized boolean refresh(Supplier<Set<String>> ofTasks, Supplier<Set<String>> ofMesh) {
+  /// @param proxies the HTTP proxy's processes, which hold their sockets before a new mesh does
+  public synchronized boolean refresh(
+      Supplier<Set<String>> ofTasks, Supplier<Set<String>> ofMesh, List<Long> proxies) {
     if (closed) {
       return false;
     }
@@ -82,6 +84,7 @@ public final class HostSurvey implements AutoCloseable {
     var all = ListeningSockets.beside(ProcessHandle.current().pid());
     tasks.addAll(ofTasks.get());
     mesh.addAll(ofMesh.get());
+    proxies.forEach(pid -> ListeningSockets.heldBy(pid, all).forEach(each -> mesh.add(text(each))));
     // A task may be an sshd, and the host's may share a port's number with the mesh.
     var beside =
         all.stream().filter(this::matters).filter(each -> !tasks.contains(text(each))).toList();

@@ -206,6 +206,21 @@ await closed
 on 5 'iptables -D DOCKER-USER -i eth0 -p tcp --dport 5432 -j DROP'
 await database
 
+step "a rule that closes all of Docker's containers closes Skein's too"
+on 5 'iptables -I DOCKER-USER -p tcp --syn -d 172.16.0.0/12 -j DROP'
+await closed
+! page 5:8090/passwd || fail "the rule does not close Docker's port"
+on 5 'iptables -D DOCKER-USER -p tcp --syn -d 172.16.0.0/12 -j DROP'
+await database
+
+step "a port that needs the proxy is called closed, and the advice opens it"
+works skein service create --name proxied --publish published=8082,target=80,app=http --stop-signal SIGKILL "$image" httpd -f -h /etc
+says 'keeps port 8082:80/tcp closed' 'ufw allow 8082'
+! page 5:8082/passwd || fail 'the port is open'
+on 5 'ufw allow 8082' >/dev/null
+await page 5:8082/passwd
+works skein service rm proxied
+
 step 'the doctor names the rule that stops tasks'
 on 5 'iptables -I DOCKER-USER -j DROP'
 refused skein doctor
@@ -230,6 +245,7 @@ works skein node rm --uninstall --force root@10.213.0.5
 says 'set aside'
 on 5 'test -s /var/lib/skein-volumes-*/shop_db/_data/PG_VERSION' || fail 'the database was not set aside'
 on 5 '! command -v skein && ! nft list ruleset | grep -i skein && ! ip -br link | grep ^sk' || fail 'Skein has left something behind'
+! on 5 'find /run /var/lib/containerd -name "*skein*" ! -name skein-import' | grep . || fail 'Skein has left files behind'
 page 5:8090/passwd >/dev/null || fail "Docker's other container has suffered"
 works on 5 'for each in shop blog wiki; do sh /var/lib/skein-import/$each/back; done'
 await shows 5:8080 s3cret-key+title+post+draft

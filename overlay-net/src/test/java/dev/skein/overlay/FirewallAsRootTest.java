@@ -12,6 +12,7 @@ import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.Hosts.Host;
 import dev.skein.overlay.wiring.OpenPort;
 import dev.skein.proto.v1.Diagnosis.Finding;
+import dev.skein.proto.v1.NodeFirewall.PortSpan;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
@@ -144,6 +145,8 @@ final class FirewallAsRootTest {
     "iptables-nft, -i eth0 -p tcp --dport 80",
     "iptables-nft, -p tcp -m conntrack --ctorigdstport 5433:6433 --ctdir ORIGINAL",
     "iptables-nft, -i eth+",
+    "iptables-nft, -p tcp --syn -d 172.16.0.0/12",
+    "iptables-legacy, -p tcp --dport 0:32767 -d 172.16.0.0/12",
     "iptables-legacy, -p tcp --dport 5000:7000"
   })
   void aRefusalInDockerUserHoldsWithItsException(String program, String match) throws IOException {
@@ -161,6 +164,51 @@ final class FirewallAsRootTest {
       await("the exception", () -> isOpen(OTHER_CLIENT, port));
       assertThat(isOpen(STRANGER, port)).as("port %d", port).isFalse();
     }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "DOCKER-USER -d 192.0.2.0/24",
+        "DOCKER-USER -d 172.17.0.0/16",
+        "FORWARD -d 172.16.0.0/12"
+      })
+  void aRefusalOfOtherNetworksClosesNothingAndHidesNoWarning(String rule) throws IOException {
+    run(
+        "@ -N DOCKER-USER; @ -P FORWARD DROP; @ -A FORWARD -j DOCKER-USER; @ -A %s -p tcp --syn -j DROP"
+            .formatted(rule)
+            .replace("@", "iptables-nft"));
+    hosts.pass(NodeNetworks.REPAIR_PERIOD);
+    database();
+
+    await("the port", () -> isOpen(STRANGER, 5433));
+    hosts.publish();
+    assertThat(texts(host.description().getFirewall().getBypassedList())).contains("tcp 1-65535");
+  }
+
+  @Test
+  void theManagersLearnAtWhichPortsTheProxyGetsNoClients() throws IOException {
+    run(
+        """
+        @ -P INPUT DROP; @ -A INPUT -p tcp --dport 7000 -j ACCEPT; @ -P FORWARD DROP;
+        @ -A FORWARD -p tcp --dport 6433 -j ACCEPT; @ -A FORWARD -p tcp --dport 8000 -j DROP\
+        """
+            .replace("@", "iptables-nft"));
+    hosts.pass(NodeNetworks.REPAIR_PERIOD);
+    proxy();
+
+    assertThat(isOpen(STRANGER, 6433)).isFalse();
+    hosts.publish();
+    assertThat(texts(host.description().getFirewall().getClosedToProxyList()))
+        .startsWith("tcp 1-6999", "tcp 7001-7999", "tcp 8001-65535");
+    run("iptables-nft -A INPUT -p tcp --dport 6433 -j ACCEPT");
+    await("the port", () -> isOpen(STRANGER, 6433));
+  }
+
+  private static List<String> texts(List<PortSpan> spans) {
+    return spans.stream()
+        .map(span -> span.getProtocol() + " " + span.getFirst() + "-" + span.getLast())
+        .toList();
   }
 
   @Test
@@ -223,8 +271,7 @@ final class FirewallAsRootTest {
     hosts.publish();
     var told = host.description().getFirewall();
     assertThat(told.getForbidden()).isTrue();
-    assertThat(told.getBypassedList())
-        .map(span -> span.getProtocol() + " " + span.getFirst() + "-" + span.getLast())
+    assertThat(texts(told.getBypassedList()))
         .containsExactly(
             "tcp 1-79", "tcp 81-5432", "tcp 5434-65535", "udp 1-65535", "sctp 1-65535");
     assertThat(told.getDecidedTargetsList()).map(span -> span.getFirst()).containsExactly(5433);
@@ -271,7 +318,13 @@ final class FirewallAsRootTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"--dport 80, 1", "-i eth0 --dport 80, 1", "-i eth9 --dport 80, 0", "--dport 5433, 0"})
+  @CsvSource({
+    "--dport 80, 1",
+    "-i eth0 --dport 80, 1",
+    "-i eth9 --dport 80, 0",
+    "--dport 5433, 0",
+    "-d 192.0.2.0/24 --dport 80, 0"
+  })
   void theDoctorNamesARefusalThatAlsoStopsTheClientsOfOtherNodes(String match, int warnings)
       throws IOException {
     run("iptables-nft -A FORWARD -p tcp %s -j DROP".formatted(match));

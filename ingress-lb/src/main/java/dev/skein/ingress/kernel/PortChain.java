@@ -6,7 +6,7 @@ import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.PublishedPort;
 import dev.skein.ingress.balance.SourceIpAffinity;
-import dev.skein.proto.v1.PortOptions;
+import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.SessionAffinity;
 import java.net.Inet4Address;
@@ -24,7 +24,7 @@ import java.util.stream.IntStream;
 /// The chain that spreads one port's new connections. Pure.
 ///
 /// @param sticky whether the last byte of the client's address is the index of its target;
-///     otherwise the targets take turns
+///   otherwise the targets take turns
 /// @param addresses the only ones at which it takes connections; empty for all
 record PortChain(
     PortKey port, boolean sticky, List<InetSocketAddress> targets, List<InetAddress> addresses) {
@@ -70,11 +70,8 @@ record PortChain(
       // SCTP has no proxy to fall back on: use unreachable nodes if none answers.
       return reached.isEmpty() ? ready.stream().filter(PortChain::hasNamespace).toList() : reached;
     }
-    var proxyOptions = port.options().toBuilder().clearPolicy().clearAffinity().build();
     long living = ready.stream().filter(each -> reach.apply(each) != Reachability.LOST).count();
-    return reached.size() == living && proxyOptions.equals(PortOptions.getDefaultInstance())
-        ? reached
-        : List.of();
+    return reached.size() == living && !Ports.needsProxy(port.options()) ? reached : List.of();
   }
 
   static boolean hasNamespace(Endpoint endpoint) {

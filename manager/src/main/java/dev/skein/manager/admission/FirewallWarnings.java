@@ -5,7 +5,7 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.NodeFirewall;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeFirewall.PortSpan;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Service;
@@ -13,6 +13,7 @@ import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Names the nodes whose firewalls would refuse a newly published port. Pure.
 final class FirewallWarnings {
@@ -21,6 +22,26 @@ final class FirewallWarnings {
 
   /// Stands for a port that the cluster has yet to choose.
   private static final int CHOSEN_PORT = 30_000;
+
+  /// What a node's firewall does to a port. A format takes the nodes, the ports and a port's
+  /// number.
+  private enum Effect {
+    BYPASSED(
+        "Skein opens the firewall of %s for port %s: to keep it closed, add a rule such as"
+            + " \"ufw route deny %d\" there, or give the daemon the setting no-firewall-bypass"),
+    FORBIDDEN(
+        "the firewall of %s keeps port %s closed, because of the setting no-firewall-bypass:"
+            + " open it there with a rule such as \"ufw allow %d\""),
+    CLOSED_TO_PROXY(
+        "the firewall of %s keeps port %s closed, because its options need the mesh's proxy, which"
+            + " obeys the input rules: open it there with a rule such as \"ufw allow %d\"");
+
+    private final String format;
+
+    Effect(String format) {
+      this.format = format;
+    }
+  }
 
   private FirewallWarnings() {}
 
@@ -31,8 +52,9 @@ final class FirewallWarnings {
       if (object.hasService() && !object.getService().getPendingDelete()) {
         var added = added(before, object.getService());
         if (!added.isEmpty()) {
-          warnings.addAll(of(before, added, false));
-          warnings.addAll(of(before, added, true));
+          for (var effect : Effect.values()) {
+            warnings.addAll(of(before, added, effect));
+          }
         }
       }
     }
@@ -52,13 +74,12 @@ final class FirewallWarnings {
         .toList();
   }
 
-  private static List<String> of(ClusterState state, List<PortConfig> ports, boolean forbidden) {
+  private static List<String> of(ClusterState state, List<PortConfig> ports, Effect effect) {
     var concerned = new ArrayList<PortConfig>();
     var nodes = new ArrayList<String>();
     for (var node : state.nodes().values()) {
-      var firewall = node.getDescription().getFirewall();
-      var some = ports.stream().filter(port -> isRefused(firewall, port)).toList();
-      if (firewall.getForbidden() == forbidden && !some.isEmpty()) {
+      var some = ports.stream().filter(port -> effect(node, port) == effect).toList();
+      if (!some.isEmpty()) {
         concerned.addAll(some);
         nodes.add(NodeNames.of(node));
       }
@@ -69,23 +90,28 @@ final class FirewallWarnings {
     var texts = concerned.stream().map(FirewallWarnings::text).distinct().toList();
     var first = concerned.getFirst();
     var number = first.getPublishedPort() == 0 ? first.getTargetPort() : first.getPublishedPort();
-    var format =
-        forbidden
-            ? "the firewall of %s keeps port %s closed, because of the setting no-firewall-bypass:"
-                + " open it there with a rule such as \"ufw route allow %d\""
-            : "Skein opens the firewall of %s for port %s: to keep it closed, add a rule such as"
-                + " \"ufw route deny %d\" there, or give the daemon the setting no-firewall-bypass";
     return List.of(
-        format.formatted(
+        effect.format.formatted(
             UserText.some(nodes.stream().sorted().toList(), NAMES_MAX),
             UserText.some(texts, NAMES_MAX),
             number));
   }
 
-  private static boolean isRefused(NodeFirewall firewall, PortConfig port) {
+  private static @Nullable Effect effect(Node node, PortConfig port) {
+    if (HostWarnings.isReserved(node, port)) {
+      return null;
+    }
+    var firewall = node.getDescription().getFirewall();
     var published = port.getPublishedPort() == 0 ? CHOSEN_PORT : port.getPublishedPort();
-    return has(firewall.getBypassedList(), port, published)
-        && !has(firewall.getDecidedTargetsList(), port, port.getTargetPort());
+    if (Ports.needsProxy(port.getOptions())
+        && has(firewall.getClosedToProxyList(), port, published)) {
+      return Effect.CLOSED_TO_PROXY;
+    }
+    if (!has(firewall.getBypassedList(), port, published)
+        || has(firewall.getDecidedTargetsList(), port, port.getTargetPort())) {
+      return null;
+    }
+    return firewall.getForbidden() ? Effect.FORBIDDEN : Effect.BYPASSED;
   }
 
   private static boolean has(List<PortSpan> spans, PortConfig port, int number) {

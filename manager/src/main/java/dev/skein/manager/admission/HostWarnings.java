@@ -94,7 +94,7 @@ final class HostWarnings {
     var reserving = new ArrayList<Node>();
     var busy = new ArrayList<Node>();
     for (var node : nodes) {
-      if (find(node, NodeHost::getReservedPortsList, port) != null) {
+      if (isReserved(node, port)) {
         reserving.add(node);
       } else if (find(node, NodeHost::getBusyPortsList, port) != null) {
         busy.add(node);
@@ -121,6 +121,10 @@ final class HostWarnings {
               .formatted(
                   name, remark, isSshd ? "sshd" : "another program", names(reserving), effect));
     }
+  }
+
+  static boolean isReserved(Node node, PortConfig port) {
+    return find(node, NodeHost::getReservedPortsList, port) != null;
   }
 
   private static @Nullable NodePort find(

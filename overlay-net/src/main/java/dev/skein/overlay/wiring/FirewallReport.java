@@ -11,8 +11,8 @@ import java.util.List;
 import java.util.TreeSet;
 import java.util.function.IntPredicate;
 
-/// Finds the ports at which a stranger gets in by IPv4 only because [RefusalRules] is not strict.
-/// Pure.
+/// Finds the ports at which a stranger gets in by IPv4 only because [RefusalRules] is not strict,
+/// and those at which a stranger does not reach the proxy. Pure.
 final class FirewallReport {
 
   /// A port that no rule names.
@@ -27,7 +27,11 @@ final class FirewallReport {
   private final TreeSet<Integer> borders = new TreeSet<>(List.of(1, PORTS));
 
   private FirewallReport(List<FilterChain> firewall, Client stranger) {
-    this.firewall = firewall.stream().filter(base -> base.sees(true)).toList();
+    this.firewall =
+        firewall.stream()
+            .filter(base -> base.sees(true))
+            .map(base -> RuleDestinations.asMeant(base, true))
+            .toList();
     this.stranger = stranger;
     this.firewall.stream()
         .flatMap(base -> base.chains().values().stream())
@@ -49,6 +53,8 @@ final class FirewallReport {
     for (var protocol : List.of("tcp", "udp", "sctp")) {
       report.addAllBypassed(
           finder.spans(protocol, port -> finder.bypasses(protocol, port, UNNAMED)));
+      report.addAllClosedToProxy(
+          finder.spans(protocol, port -> finder.isClosedToProxy(protocol, port)));
       if (finder.bypasses(protocol, UNNAMED, UNNAMED)) {
         report.addAllDecidedTargets(
             finder.spans(protocol, port -> !finder.bypasses(protocol, UNNAMED, port)));
@@ -76,11 +82,7 @@ final class FirewallReport {
     var refusedAsInput = false;
     var consented = firewall.stream().noneMatch(FilterChain::isClosed);
     for (var base : firewall) {
-      var packet = RefusalRules.packet(base, protocol, published, target, stranger);
-      var action =
-          base.decide(base.beforeDefault(), packet, rule -> !rule.isOurs() && rule.isUnderstood())
-              .map(rule -> rule.action())
-              .orElse(Action.CONTINUE);
+      var action = action(base, protocol, published, target);
       if (action == Action.REFUSE && base.hook().equals("forward")) {
         return false;
       }
@@ -88,5 +90,27 @@ final class FirewallReport {
       consented |= action == Action.ACCEPT && base.isClosed();
     }
     return refusedAsInput || !consented;
+  }
+
+  /// Whether an input chain refuses a port that no forward rule has closed on purpose.
+  private boolean isClosedToProxy(String protocol, int published) {
+    var closed = false;
+    for (var base : firewall) {
+      var action = action(base, protocol, published, UNNAMED);
+      if (!base.hook().equals("forward")) {
+        closed |= action == Action.REFUSE || (action == Action.CONTINUE && base.isClosed());
+      } else if (action == Action.REFUSE) {
+        return false;
+      }
+    }
+    return closed;
+  }
+
+  /// Returns [Action#CONTINUE] if the chain's default decides.
+  private Action action(FilterChain base, String protocol, int published, int target) {
+    var packet = RefusalRules.packet(base, protocol, published, target, stranger);
+    return base.decide(base.beforeDefault(), packet, rule -> !rule.isOurs() && rule.isUnderstood())
+        .map(rule -> rule.action())
+        .orElse(Action.CONTINUE);
   }
 }

@@ -158,9 +158,10 @@ public final class PortGuard {
         .toList();
   }
 
-  /// For the node's description; empty if publishing bypasses nothing. Does not block.
+  /// For the node's description; empty if no port needs a warning. Does not block.
   public Optional<NodeFirewall> report() {
-    return Optional.of(report).filter(each -> each.getBypassedCount() > 0);
+    return Optional.of(report)
+        .filter(each -> each.getBypassedCount() + each.getClosedToProxyCount() > 0);
   }
 
   /// Names the rules that are not understood, and so may let clients past a refusal.
@@ -198,14 +199,16 @@ public final class PortGuard {
   }
 
   private Optional<String> refusalOf(OpenPort port, List<Client> clients) {
-    for (var base : firewall.stream().filter(each -> each.hook().equals("forward")).toList()) {
+    for (var chain : firewall.stream().filter(each -> each.hook().equals("forward")).toList()) {
       for (var client : clients) {
+        var ipv4 = client.address() instanceof Inet4Address;
+        var base = RuleDestinations.asApplied(chain, ipv4);
         var packet =
             RefusalRules.packet(base, port.protocol(), port.published(), port.target(), client);
         var refusal =
             base.decide(base.beforeDefault(), packet, rule -> !rule.isOurs() && rule.isUnderstood())
                 .filter(rule -> rule.action() == FilterRule.Action.REFUSE);
-        if (refusal.isPresent() && base.sees(client.address() instanceof Inet4Address)) {
+        if (refusal.isPresent() && base.sees(ipv4)) {
           return Optional.of(
               "%s also stops the clients that other nodes send to this node's replicas at %d/%s"
                   .formatted(

@@ -59,7 +59,7 @@ final class RefusalRules {
       for (var base : seeing) {
         if (strict || base.hook().equals("forward")) {
           var copy = new Copy(base, ipv4, false);
-          var first = copy.of(base.beforeDefault(), ports, true, 0);
+          var first = copy.of(ports);
           if (!copy.refused.isEmpty()) {
             chains.putAll(copy.made);
             enter(ipv4, copy.refused, first.orElseThrow());
@@ -109,7 +109,7 @@ final class RefusalRules {
     var rules = new ArrayList<String>();
     for (var base : closed) {
       var copy = new Copy(base, ipv4, true);
-      copy.of(base.beforeDefault(), ports, true, 0).ifPresent(first -> rules.add("jump " + first));
+      copy.of(ports).ifPresent(first -> rules.add("jump " + first));
       chains.putAll(copy.made);
     }
     rules.add("drop");
@@ -169,6 +169,7 @@ final class RefusalRules {
   private final class Copy {
     final Map<String, Chain> made = new HashMap<>();
     final Set<OpenPort> refused = new LinkedHashSet<>();
+    private final FilterChain listed;
     private final FilterChain base;
     private final boolean ipv4;
     private final boolean forConsent;
@@ -176,18 +177,23 @@ final class RefusalRules {
     private final Map<FilterRule, List<OpenPort>> exceptions = new LinkedHashMap<>();
 
     /// @param forConsent whether only a rule that is understood may accept
-    Copy(FilterChain base, boolean ipv4, boolean forConsent) {
-      this.base = base;
+    Copy(FilterChain listed, boolean ipv4, boolean forConsent) {
+      this.listed = listed;
+      base = RuleDestinations.asMeant(listed, ipv4);
       this.ipv4 = ipv4;
       this.forConsent = forConsent;
-      var task = IpArguments.address(ipv4 ? Uplinks.address(2) : Uplinks.ipv6Address(2));
+      var task = RuleDestinations.ofATask(ipv4);
       anybody = new Client("", task, task);
     }
 
     /// Returns the name of the chain's copy; empty if no rule concerns the ports.
-    ///
+    Optional<String> of(List<OpenPort> ports) {
+      return of(base.beforeDefault(), ports, true, 0);
+    }
+
     /// @param sure whether all jumps that lead here are understood
-    Optional<String> of(List<FilterRule> rules, List<OpenPort> ports, boolean sure, int depth) {
+    private Optional<String> of(
+        List<FilterRule> rules, List<OpenPort> ports, boolean sure, int depth) {
       var name = "copy_" + jumps++;
       var lines = new ArrayList<String>();
       var left = new ArrayList<>(ports);
@@ -241,7 +247,7 @@ final class RefusalRules {
       exceptions.forEach(
           (rule, met) -> {
             if (met.stream().anyMatch(ports::contains)) {
-              doubts.add(new Doubt(base, rule));
+              doubts.add(new Doubt(listed, rule));
             }
           });
       return "drop";
@@ -254,14 +260,14 @@ final class RefusalRules {
       }
       var packet = packet(base, port.protocol(), port.published(), port.target(), anybody);
       return rule.conditions().stream()
-          .allMatch(each -> !field(rule, each).isEmpty() || each.admits(packet));
+          .allMatch(each -> !field(each).isEmpty() || each.admits(packet));
     }
 
     /// The other conditions as alternatives, because an old `nft` takes no wildcard in a set.
     private List<String> matches(FilterRule rule) {
       var matches = List.of("");
       for (var condition : rule.conditions()) {
-        var field = field(rule, condition);
+        var field = field(condition);
         if (!field.isEmpty()) {
           var each =
               condition.values().stream()
@@ -277,23 +283,14 @@ final class RefusalRules {
     }
 
     /// The words of `nft` for a condition that differs between clients; empty for all others.
-    private String field(FilterRule rule, FilterCondition condition) {
+    private String field(FilterCondition condition) {
       return switch (condition.field()) {
         case IN -> "iifname";
         case SOURCE -> family(ipv4) + " saddr";
         case SOURCE_PORT -> "th sport";
-        case ORIGINAL_DESTINATION -> family(ipv4) + " daddr";
-        case DESTINATION -> meansNode(rule, condition) ? family(ipv4) + " daddr" : "";
+        case DESTINATION, ORIGINAL_DESTINATION -> family(ipv4) + " daddr";
         default -> "";
       };
-    }
-
-    /// A forward rule without a port is about the networks behind the node, even if the node has an
-    /// address in one of them.
-    private boolean meansNode(FilterRule rule, FilterCondition destination) {
-      return !base.hook().equals("forward")
-          || (rule.conditions().stream().anyMatch(FilterCondition::isAboutPort)
-              && !destination.admits(packet(base, "tcp", 0, 0, anybody)));
     }
   }
 

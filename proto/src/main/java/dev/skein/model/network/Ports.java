@@ -3,6 +3,7 @@ package dev.skein.model.network;
 import dev.skein.common.net.NumericAddress;
 import dev.skein.common.text.LetterCase;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;
 import java.net.InetAddress;
 import java.util.Optional;
@@ -47,5 +48,11 @@ public final class Ports {
   /// A port as users write it, for example `8080/tcp`.
   public static String text(Protocol protocol, int port) {
     return port + "/" + name(protocol);
+  }
+
+  /// Whether only the mesh's proxy can serve a port with these options, and the kernel can't.
+  public static boolean needsProxy(PortOptions options) {
+    var others = options.toBuilder().clearPolicy().clearAffinity().build();
+    return !others.equals(PortOptions.getDefaultInstance());
   }
 }

@@ -3,9 +3,11 @@ package dev.skein.host.net.filter;
 import dev.skein.host.net.filter.FilterCondition.Field;
 import dev.skein.host.net.filter.FilterRule.Action;
 import java.util.ArrayDeque;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.function.BiFunction;
 import java.util.function.Predicate;
 
 /// A base chain of another program. Its *default* is what it does with the packets that no rule
@@ -25,7 +27,7 @@ public record FilterChain(
     Map<String, List<FilterRule>> chains) {
 
   /// Docker's chain for the administrator. Even an unconditional refusal there is deliberate.
-  private static final String DOCKER_USER = "DOCKER-USER";
+  public static final String DOCKER_USER = "DOCKER-USER";
 
   /// Oracle Cloud's images refuse this whole range in their output chain, and tasks use a part.
   private static final FilterCondition TO_LINK_LOCAL =
@@ -41,6 +43,18 @@ public record FilterChain(
   /// The rules of another chain of its table.
   public List<FilterRule> rules(String chain) {
     return chains.getOrDefault(chain, List.of());
+  }
+
+  /// A copy in which each condition of each rule is replaced.
+  public FilterChain withConditions(
+      BiFunction<FilterRule, FilterCondition, FilterCondition> change) {
+    var changed = new HashMap<>(chains);
+    changed.replaceAll(
+        (_, rules) ->
+            rules.stream()
+                .map(rule -> rule.withConditions(each -> change.apply(rule, each)))
+                .toList());
+    return new FilterChain(family, table, name, hook, dropsByPolicy, legacy, changed);
   }
 
   /// Whether it sees the packets of an address family.

@@ -69,7 +69,7 @@ public record FilterCondition(Field field, boolean negated, List<String> values)
   }
 
   /// A condition whose outcome is the same for all packets that Skein asks about.
-  static FilterCondition constant(boolean holds) {
+  public static FilterCondition constant(boolean holds) {
     return new FilterCondition(Field.TRAIT, !holds, List.of(ALWAYS));
   }
 
@@ -111,6 +111,11 @@ public record FilterCondition(Field field, boolean negated, List<String> values)
   public boolean admits(Packet packet) {
     return field == Field.UNKNOWN
         || values.stream().anyMatch(value -> has(packet, value)) != negated;
+  }
+
+  /// Whether an address meets it. It must be about addresses.
+  public boolean admits(InetAddress address) {
+    return values.stream().anyMatch(value -> hasAddress(value, address)) != negated;
   }
 
   private boolean has(Packet packet, String value) {

@@ -1,6 +1,7 @@
 package dev.skein.host.net.filter;
 
 import java.util.List;
+import java.util.function.UnaryOperator;
 
 /// A rule of a firewall.
 ///
@@ -46,6 +47,11 @@ public record FilterRule(
   /// Whether the packet may meet its conditions.
   public boolean admits(Packet packet) {
     return conditions.stream().allMatch(condition -> condition.admits(packet));
+  }
+
+  FilterRule withConditions(UnaryOperator<FilterCondition> change) {
+    var changed = conditions.stream().map(change).toList();
+    return new FilterRule(chain, handle, text, changed, action, target, comment);
   }
 
   /// A copy with what only another listing tells.

@@ -123,6 +123,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
           .getFirewallBuilder()
           .addAllBypassed(spans(told.getFirewall().getBypassedList()))
           .addAllDecidedTargets(spans(told.getFirewall().getDecidedTargetsList()))
+          .addAllClosedToProxy(spans(told.getFirewall().getClosedToProxyList()))
           .setForbidden(told.getFirewall().getForbidden());
     }
     if (told.hasBoot()) {

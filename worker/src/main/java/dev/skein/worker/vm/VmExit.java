@@ -9,11 +9,15 @@ import dev.skein.worker.runtime.log.LogStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.util.regex.Pattern;
 
 /// Tells from QEMU's exit and its standard error what has ended a guest. That needs no event, so it
 /// also works for a VM that ended while no daemon ran.
 final class VmExit {
   private static final int TAIL_BYTES = 1024;
+
+  /// As `jail.sh` writes it. QEMU writes a message in pieces, so this line may stand within one.
+  private static final Pattern SWTPMS_LINE = Pattern.compile("swtpm: warning: [^\n]*\n");
 
   private VmExit() {}
 
@@ -22,13 +26,17 @@ final class VmExit {
     try (var channel = FileChannel.open(task.log().resolve(LogStream.STDERR.fileName()))) {
       var tail = ByteBuffer.allocate(TAIL_BYTES);
       channel.read(tail, Math.max(0, channel.size() - TAIL_BYTES));
-      return UTF_8
-          .decode(tail.flip())
-          .toString()
-          .lines()
-          .filter(line -> !line.isBlank() && !line.contains("warning: "))
-          .reduce("", (_, last) -> UserText.oneLine(last));
+      return lastWords(UTF_8.decode(tail.flip()).toString());
     }
+  }
+
+  static String lastWords(String errors) {
+    return SWTPMS_LINE
+        .matcher(errors)
+        .replaceAll("")
+        .lines()
+        .filter(line -> !line.isBlank() && !line.contains("warning: "))
+        .reduce("", (_, last) -> UserText.oneLine(last));
   }
 
   /// @param verdict why the daemon has ended QEMU, or ""

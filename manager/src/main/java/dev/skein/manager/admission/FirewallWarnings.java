@@ -67,11 +67,17 @@ final class FirewallWarnings {
         (old == null ? Service.getDefaultInstance() : old)
             .getSpec().getEndpointSpec().getPortsList().stream()
                 .filter(ServicePorts::isRemote)
-                .map(FirewallWarnings::text)
+                .map(FirewallWarnings::asTheFirewallSees)
                 .collect(Collectors.toSet());
     return service.getSpec().getEndpointSpec().getPortsList().stream()
-        .filter(port -> ServicePorts.isRemote(port) && !had.contains(text(port)))
+        .filter(port -> ServicePorts.isRemote(port) && !had.contains(asTheFirewallSees(port)))
         .toList();
+  }
+
+  /// A port counts as new when it begins or ceases to need the proxy, because other rules then
+  /// apply.
+  private static String asTheFirewallSees(PortConfig port) {
+    return text(port) + (Ports.needsProxy(port.getOptions()) ? " by the proxy" : "");
   }
 
   private static List<String> of(ClusterState state, List<PortConfig> ports, Effect effect) {

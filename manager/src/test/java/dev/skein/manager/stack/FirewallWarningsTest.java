@@ -66,6 +66,23 @@ class FirewallWarningsTest extends ReviewedStack {
   }
 
   @Test
+  void aPortThatGainsAnOptionOfTheProxyIsWarnedOfAgain() throws Rejection {
+    walled("wall", false);
+    mount("db", "data");
+    publish("db", 8080);
+    var _ = deployed();
+
+    var limited =
+        updating(
+            "db",
+            spec ->
+                spec.getEndpointSpecBuilder().getPortsBuilder(0).getOptionsBuilder().setMaxRate(5));
+
+    assertThat(review(limited).warnings())
+        .anyMatch(it -> it.contains("wall keeps port 8080:80/tcp closed"));
+  }
+
+  @Test
   void aPortThatNeedsTheProxyIsCalledClosedIfAnInputChainRefusesIt() throws Rejection {
     walled("wall", false);
     walled("strict", true);

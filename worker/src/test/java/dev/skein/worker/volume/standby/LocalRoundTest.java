@@ -46,13 +46,12 @@ class LocalRoundTest {
 
     for (var copy : new Path[] {kept, staged}) {
       assertThat(RoundLab.differences(frozen, copy)).isEmpty();
-      assertThat(RoundLab.differences(copy, frozen)).isEmpty();
       assertThat(FileTree.list(copy)).hasSameSizeAs(RoundLab.NAMES);
     }
   }
 
   @Test
-  @Tag("programs")
+  @Tag("slow")
   void theCopyIsTheInstantOfTheFreeze() throws Exception {
     var lab = new RoundLab(directory, directory);
     var table = RoundTest.fill(lab.file("table"), 3 << 20);

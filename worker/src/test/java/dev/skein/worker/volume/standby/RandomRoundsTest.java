@@ -2,10 +2,8 @@ package dev.skein.worker.volume.standby;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.host.file.FileTree;
-import dev.skein.host.process.Programs;
 import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,8 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Changes volumes at random before, during and after each round, interrupts the round at every
-/// kind of point, and lets rsync compare the standby with a copy from the right instant.
-@Tag("programs")
+/// kind of point, and compares the standby with a copy from the right instant.
+@Tag("slow")
 class RandomRoundsTest {
   private enum Fault {
     NONE,
@@ -50,7 +48,6 @@ class RandomRoundsTest {
   }
 
   static void run(RoundLab lab, Path scratch, long seed, int rounds) throws Exception {
-    assumeTrue(Programs.find("rsync").isPresent(), "needs the package rsync");
     var random = new Random(seed);
     try (var tasks = new TreeMutator(lab, random)) {
       tasks.mutate(40);

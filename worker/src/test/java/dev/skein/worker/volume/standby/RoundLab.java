@@ -200,19 +200,11 @@ final class RoundLab {
     assertCopied(volumes);
   }
 
-  /// Rsync does not report hard links that only its destination has, so it runs both ways.
   void assertCopied(Path expected) throws IOException {
     assertThat(differences(expected, copy.volumes())).isEmpty();
-    assertThat(differences(copy.volumes(), expected)).isEmpty();
   }
 
-  static String differences(Path from, Path to) throws IOException {
-    var options = "rsync -aHAXnci --delete --numeric-ids --modify-window=-1";
-    var command = new ArrayList<>(List.of(options.split(" ")));
-    // XFS also shows ACLs as attributes of its own. Any filter replaces rsync's rule for `system`.
-    command.addAll(List.of("--filter=-x trusted.SGI_ACL_*", "--filter=-x system.*"));
-    NAMES.forEach(name -> command.add(from.resolve(name).toString()));
-    command.add(to + "/");
-    return Programs.output(command);
+  static List<String> differences(Path expected, Path actual) throws IOException {
+    return TreeListing.differences(expected, actual, NAMES);
   }
 }

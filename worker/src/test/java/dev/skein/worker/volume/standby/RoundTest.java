@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// What rounds cost, and how they fail.
-@Tag("programs")
+@Tag("slow")
 class RoundTest {
   private static final int MIB = 1 << 20;
 
@@ -41,7 +41,6 @@ class RoundTest {
 
   @BeforeEach
   void makeVolumes() throws IOException {
-    assumeTrue(Programs.find("rsync").isPresent(), "needs the package rsync");
     lab = new RoundLab(directory, directory);
   }
 

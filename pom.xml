@@ -39,30 +39,30 @@
     <!-- Runtime libraries. -->
     <acme4j.version>4.0.0</acme4j.version>
     <angus-mail.version>2.0.5</angus-mail.version>
-    <bouncycastle.version>1.83</bouncycastle.version>
-    <commons-codec.version>1.19.0</commons-codec.version>
+    <bouncycastle.version>1.87</bouncycastle.version>
+    <commons-codec.version>1.23.0</commons-codec.version>
     <commons-compress.version>1.28.0</commons-compress.version>
-    <conscrypt.version>2.9.0</conscrypt.version>
-    <dnsjava.version>3.6.5</dnsjava.version>
-    <grpc.version>1.83.0</grpc.version>
-    <gson.version>2.13.2</gson.version>
-    <httpclient.version>5.6.4</httpclient.version>
+    <conscrypt.version>2.10.0</conscrypt.version>
+    <dnsjava.version>3.7.1</dnsjava.version>
+    <grpc.version>1.86.0</grpc.version>
+    <gson.version>2.15.0</gson.version>
+    <httpclient.version>5.6.6</httpclient.version>
     <jspecify.version>1.0.1</jspecify.version>
-    <netty.version>4.2.17.Final</netty.version>
-    <nimbus-jose.version>10.9.1</nimbus-jose.version>
-    <nimbus.version>11.39</nimbus.version>
+    <netty.version>4.2.22.Final</netty.version>
+    <nimbus-jose.version>10.11.1</nimbus-jose.version>
+    <nimbus.version>11.39.1</nimbus.version>
     <picocli.version>4.7.7</picocli.version>
     <prometheus.version>1.10.0</prometheus.version>
-    <protobuf.version>4.36.2</protobuf.version>
+    <protobuf.version>4.37.1</protobuf.version>
     <ratis.version>3.3.0</ratis.version>
     <cron-utils.version>9.2.1</cron-utils.version>
-    <re2j.version>1.8</re2j.version>
+    <re2j.version>1.9</re2j.version>
     <slf4j.version>2.0.20</slf4j.version>
-    <snakeyaml.version>2.10</snakeyaml.version>
+    <snakeyaml.version>3.2</snakeyaml.version>
     <tomlj.version>2.2.0</tomlj.version>
 
     <!-- Test libraries. -->
-    <archunit.version>1.5.0</archunit.version>
+    <archunit.version>1.5.1</archunit.version>
     <assertj.version>3.27.7</assertj.version>
     <jazzer.version>0.30.0</jazzer.version>
     <jqwik.version>1.9.3</jqwik.version>
@@ -74,7 +74,7 @@
     <errorprone.version>2.52.0</errorprone.version>
     <forbiddenapis.version>3.11</forbiddenapis.version>
     <google-java-format.version>1.35.0</google-java-format.version>
-    <nullaway.version>0.14.3</nullaway.version>
+    <nullaway.version>0.14.4</nullaway.version>
     <!-- Maven 3.8 can't load later versions. -->
     <plexus-compiler.version>2.13.0</plexus-compiler.version>
 

@@ -33,8 +33,11 @@
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <format.goal>check</format.goal>
     <format.java>${java.home}/bin/java</format.java>
+    <format.phase>verify</format.phase>
     <format.sources>all</format.sources>
     <maven.compiler.release>25</maven.compiler.release>
+    <!-- Maven runs the fast tests, as ./verify does. -->
+    <excludedGroups>programs,root,slow</excludedGroups>
 
     <!-- Runtime libraries. -->
     <acme4j.version>4.0.0</acme4j.version>
@@ -84,7 +87,6 @@
     <maven-dependency-plugin.version>3.11.0</maven-dependency-plugin.version>
     <maven-enforcer-plugin.version>3.7.0</maven-enforcer-plugin.version>
     <maven-surefire-plugin.version>3.6.1</maven-surefire-plugin.version>
-    <maven-toolchains-plugin.version>3.3.0</maven-toolchains-plugin.version>
     <protobuf-maven-plugin.version>3.10.3</protobuf-maven-plugin.version>
     <spotless-maven-plugin.version>3.11.0</spotless-maven-plugin.version>
   </properties>
@@ -441,8 +443,6 @@
           <configuration>
             <parameters>true</parameters>
             <proc>none</proc>
-            <!-- Despite its name, this compiles only what lacks a current class. See tools/forget-classes. -->
-            <useIncrementalCompilation>false</useIncrementalCompilation>
             <compilerArgs>
               <!-- Otherwise the JVM generates classes for each concatenation when it first runs. -->
               <arg>-XDstringConcat=inline</arg>
@@ -473,6 +473,13 @@
               <!-- The rules need only the names of libraries and generated classes, and reading those classes is slow. -->
               <archunit.resolveMissingDependenciesFromClassPath>false</archunit.resolveMissingDependenciesFromClassPath>
             </systemPropertyVariables>
+            <environmentVariables>
+              <!-- Without a locale, Java finds no file whose name is not ASCII. -->
+              <LC_ALL>C.UTF-8</LC_ALL>
+            </environmentVariables>
+            <includes>
+              <include>**/*Test.java</include>
+            </includes>
             <forkCount>2</forkCount>
             <runOrder>alphabetical</runOrder>
             <redirectTestOutputToFile>true</redirectTestOutputToFile>
@@ -485,32 +492,6 @@
         </plugin>
       </plugins>
     </pluginManagement>
-    <plugins>
-      <plugin>
-        <!-- Plugins run in this order, and the formatter needs the toolchain of the profile "other-jdk". -->
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-toolchains-plugin</artifactId>
-        <version>${maven-toolchains-plugin.version}</version>
-      </plugin>
-      <plugin>
-        <groupId>org.codehaus.mojo</groupId>
-        <artifactId>exec-maven-plugin</artifactId>
-        <version>${exec-maven-plugin.version}</version>
-        <inherited>false</inherited>
-        <executions>
-          <execution>
-            <id>forget-classes</id>
-            <goals>
-              <goal>exec</goal>
-            </goals>
-            <phase>initialize</phase>
-            <configuration>
-              <executable>${project.basedir}/tools/forget-classes</executable>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
-    </plugins>
   </build>
 
   <profiles>
@@ -521,23 +502,58 @@
         <jdk>!25</jdk>
       </activation>
       <properties>
-        <!-- exec looks for it in the toolchain. -->
-        <format.java>java</format.java>
+        <jvm>${maven.multiModuleProjectDirectory}/tools/jdk/bin/java</jvm>
+        <format.java>${jvm}</format.java>
+        <maven.compiler.executable>${jvm}c</maven.compiler.executable>
+        <maven.compiler.fork>true</maven.compiler.fork>
       </properties>
       <build>
         <plugins>
           <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-toolchains-plugin</artifactId>
-            <version>${maven-toolchains-plugin.version}</version>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>exec-maven-plugin</artifactId>
+            <version>${exec-maven-plugin.version}</version>
             <executions>
               <execution>
-                <id>select-jdk-25</id>
+                <id>find-jdk-25</id>
                 <goals>
-                  <goal>select-jdk-toolchain</goal>
+                  <goal>exec</goal>
                 </goals>
+                <phase>validate</phase>
+                <inherited>false</inherited>
                 <configuration>
-                  <version>[25,26)</version>
+                  <executable>${jvm}</executable>
+                  <commandlineArgs>--version</commandlineArgs>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- The scripts' builds compile only what tools/forget-classes has deleted, instead of whole modules. -->
+      <id>changed-classes</id>
+      <properties>
+        <!-- Despite its name, false compiles only the sources that lack a current class. -->
+        <maven.compiler.useIncrementalCompilation>false</maven.compiler.useIncrementalCompilation>
+      </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.codehaus.mojo</groupId>
+            <artifactId>exec-maven-plugin</artifactId>
+            <version>${exec-maven-plugin.version}</version>
+            <executions>
+              <execution>
+                <id>forget-classes</id>
+                <goals>
+                  <goal>exec</goal>
+                </goals>
+                <phase>initialize</phase>
+                <inherited>false</inherited>
+                <configuration>
+                  <executable>${project.basedir}/tools/forget-classes</executable>
                 </configuration>
               </execution>
             </executions>
@@ -615,7 +631,7 @@
                 <goals>
                   <goal>${format.goal}</goal>
                 </goals>
-                <phase>validate</phase>
+                <phase>${format.phase}</phase>
               </execution>
             </executions>
           </plugin>
@@ -629,7 +645,7 @@
                 <goals>
                   <goal>copy</goal>
                 </goals>
-                <phase>validate</phase>
+                <phase>${format.phase}</phase>
                 <inherited>false</inherited>
                 <configuration>
                   <artifact>com.google.googlejavaformat:google-java-format:${google-java-format.version}:jar:all-deps</artifact>
@@ -649,7 +665,7 @@
                 <goals>
                   <goal>exec</goal>
                 </goals>
-                <phase>validate</phase>
+                <phase>${format.phase}</phase>
                 <inherited>false</inherited>
                 <configuration>
                   <executable>${format.java}</executable>
@@ -679,6 +695,7 @@
       <id>format</id>
       <properties>
         <format.goal>apply</format.goal>
+        <format.phase>validate</format.phase>
       </properties>
     </profile>
     <profile>

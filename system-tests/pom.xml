@@ -85,6 +85,13 @@
           <dependenciesToScan>
             <dependency>dev.skein:skein-chaos:test-jar</dependency>
           </dependenciesToScan>
+          <excludes>
+            <!-- The other end-to-end tests belong to the full check. -->
+            <exclude>%regex[(?!.*/CoreStoryTest).*StoryTest.*]</exclude>
+          </excludes>
+          <systemPropertyVariables>
+            <skein.simulation.seeds>20</skein.simulation.seeds>
+          </systemPropertyVariables>
         </configuration>
         <executions>
           <execution>

@@ -5,7 +5,7 @@ find_jdk() {
   [ ! -x /usr/libexec/java_home ] || registered=$(/usr/libexec/java_home -v 25 2>/dev/null) || true
   # Homebrew's JDKs are neither registered nor in the PATH.
   for home in "${SKEIN_JAVA_HOME:-}" "${JAVA_HOME:-}" /usr/lib/jvm/*25* /opt/*jdk*25* "${HOME:-}"/.sdkman/candidates/java/25* \
-    "$registered" "${HOMEBREW_PREFIX:-/opt/homebrew}"/opt/openjdk*/libexec/openjdk.jdk/Contents/Home \
+    "${HOME:-}"/.jdks/*25* "$registered" "${HOMEBREW_PREFIX:-/opt/homebrew}"/opt/openjdk*/libexec/openjdk.jdk/Contents/Home \
     /usr/local/opt/openjdk*/libexec/openjdk.jdk/Contents/Home /home/linuxbrew/.linuxbrew/opt/openjdk*/libexec; do
     java=$home/bin/java
     [ -n "$home" ] && [ -x "$java" ] && [ -f "$home/release" ] || continue

@@ -9,6 +9,14 @@ set -eu
 target=$(cd "$1" && pwd)
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/find-jdk.sh"
+
+# Maven copies libraries, but never deletes a copy.
+if [ -f "$target/lib.classpath" ]; then
+  listed=:$(cat "$target/lib.classpath"):
+  for jar in "$target"/lib/*.jar; do
+    case $listed in *":lib/${jar##*/}:"*) ;; *) rm "$jar" ;; esac
+  done
+fi
 . "$here/jvm-flags.sh"
 
 need_jdk

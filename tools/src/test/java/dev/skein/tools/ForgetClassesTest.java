@@ -69,6 +69,13 @@ class ForgetClassesTest {
   }
 
   @Test
+  void aPlainMavenBuildInBetweenOutdatesAll() throws Exception {
+    var status = Files.createDirectory(top.resolve("m/target/maven-status"));
+    assertThat(remaining()).isEmpty();
+    assertThat(status).doesNotExist();
+  }
+
+  @Test
   void aDeletedResourceLosesItsCopy() throws Exception {
     var resources = Files.createDirectories(top.resolve("m/src/main/resources/dev/skein"));
     var resource = Files.createFile(resources.resolve("a text"));

@@ -74,7 +74,7 @@ final class Reporter implements TestExecutionListener {
     if (maySkip.test(reason)) {
       report(Kind.SKIPPED, test, reason);
     } else {
-      report(Kind.FAILED, test, "a release must not skip this: " + reason);
+      report(Kind.FAILED, test, "this run must not skip this: " + reason);
     }
   }
 

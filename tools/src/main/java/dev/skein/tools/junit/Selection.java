@@ -59,7 +59,7 @@ public final class Selection {
         excluded.add(Name.parse(word.substring(1)));
       } else if (!word.startsWith("-")) {
         included.add(Name.parse(word));
-      } else if (!word.matches("--fast|--slow|--release|-D.+=.*")) {
+      } else if (!word.matches("--fast|--slow|--are-fast|--release|-D.+=.*")) {
         throw new IllegalArgumentException("unknown option " + word);
       }
     }

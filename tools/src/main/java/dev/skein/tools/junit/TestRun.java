@@ -19,6 +19,7 @@ import org.junit.platform.engine.TestTag;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
 import org.junit.platform.engine.support.descriptor.ClassSource;
 import org.junit.platform.engine.support.descriptor.MethodSource;
+import org.junit.platform.launcher.LauncherDiscoveryRequest;
 import org.junit.platform.launcher.PostDiscoveryFilter;
 import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
@@ -27,7 +28,8 @@ import org.junit.platform.launcher.core.LauncherFactory;
 /// has failed, or if a pattern names no test.
 ///
 /// `--release` includes the tests with `@ReleaseOnly`, and fails a skipped test unless
-/// `config/release-skips.txt` lists its reason.
+/// `config/release-skips.txt` lists its reason. `--are-fast` runs nothing, and exits with 0 if a
+/// plain `./verify` includes all the selected tests.
 public final class TestRun {
 
   private TestRun() {}
@@ -41,10 +43,16 @@ public final class TestRun {
         System.setProperty(property[0], property[1]);
       }
     }
-    Predicate<String> maySkip = _ -> true;
+    // No fast test sees such a package, so it would be skipped on every machine.
+    Predicate<String> maySkip =
+        reason -> !(arguments.contains("--fast") && reason.startsWith("needs the package"));
     if (arguments.contains("--release")) {
       System.setProperty("skein.release", "true");
       maySkip = listedIn(Path.of("../config/release-skips.txt"));
+    }
+    var classes = selection.classes(Path.of("").toAbsolutePath());
+    if (arguments.contains("--are-fast")) {
+      System.exit(areFast(classes, selection) ? 0 : 1);
     }
     var part = System.getenv("SKEIN_PART");
     // Tested code that calls System.exit(0) must not pass the part.
@@ -61,7 +69,7 @@ public final class TestRun {
                 kinds.add(result.kind());
                 results.println(result.line());
               });
-      unmatched = run(selection.classes(Path.of("").toAbsolutePath()), selection, reporter);
+      unmatched = run(classes, selection, reporter);
     }
     if (unfinished != null) {
       Files.delete(unfinished);
@@ -93,13 +101,26 @@ public final class TestRun {
           unmatched.removeIf(pattern -> isChosen(test, new Selection(List.of(pattern))));
           return FilterResult.includedIf(isChosen(test, selection));
         };
-    var request =
-        LauncherDiscoveryRequestBuilder.request()
-            .selectors(classes.stream().map(DiscoverySelectors::selectClass).toList())
-            .filters(filter)
-            .build();
-    LauncherFactory.create().execute(request, reporter);
+    LauncherFactory.create().execute(request(classes, filter), reporter);
     return unmatched;
+  }
+
+  static boolean areFast(List<String> classes, Selection selection) {
+    if (classes.stream().anyMatch(name -> name.matches(".*(?<!\\.Core)StoryTest"))) {
+      return false;
+    }
+    var slow = new Selection(List.of("--slow"));
+    PostDiscoveryFilter filter =
+        test -> FilterResult.includedIf(isChosen(test, selection) && isChosen(test, slow));
+    return !LauncherFactory.create().discover(request(classes, filter)).containsTests();
+  }
+
+  private static LauncherDiscoveryRequest request(
+      List<String> classes, PostDiscoveryFilter filter) {
+    return LauncherDiscoveryRequestBuilder.request()
+        .selectors(classes.stream().map(DiscoverySelectors::selectClass).toList())
+        .filters(filter)
+        .build();
   }
 
   private static boolean isChosen(TestDescriptor test, Selection selection) {

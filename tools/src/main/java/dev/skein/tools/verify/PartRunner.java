@@ -12,7 +12,8 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.concurrent.TimeUnit;
 
-/// Runs the command of a part in its own session, and removes what the command leaves.
+/// Runs the command of a part in its own session, and removes what the command leaves. The parts
+/// of a plain `./verify` see only the programs of a minimal Linux.
 ///
 /// The part's directory has its `log`, and the file `unswept` until `tools/sweep` has succeeded.
 final class PartRunner {
@@ -59,7 +60,8 @@ final class PartRunner {
     var directory = emptyDirectory(part);
     Files.createFile(directory.resolve("unswept"));
     var script = part.parallel() == Part.IDLE ? AT_IDLE_PRIORITY : "eval \"$0\"";
-    var builder = logged(directory, "setsid", "sh", "-c", script, part.command());
+    var wrapper = part.runs().contains("fast") ? "tools/minimal-linux" : "env";
+    var builder = logged(directory, "setsid", wrapper, "sh", "-c", script, part.command());
     builder.environment().put("SKEIN_PART", directory.toString());
     var started = Instant.now();
     var process = builder.start();

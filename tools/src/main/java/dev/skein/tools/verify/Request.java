@@ -40,10 +40,11 @@ record Request(String run, String subject) {
     }
     if (run.equals("quick")) {
       return List.of(
-          unlisted("quick-lint", "tools/lint " + subject),
+          unlisted("quick-lint", "tools/lint " + subject, false),
           unlisted(
               "quick-tests",
-              "tools/junit " + subject + " --fast -Dskein.simulation.seeds=20 '!*StoryTest'"));
+              "tools/junit " + subject + " --fast -Dskein.simulation.seeds=20 '!*StoryTest'",
+              true));
     }
     var named = new ArrayList<Part>();
     for (var glob : subject.split(",", -1)) {
@@ -58,7 +59,7 @@ record Request(String run, String subject) {
 
   private List<Part> namedTests(Path top) throws IOException {
     var patterns = List.of(subject.split(",", -1));
-    var parts = new ArrayList<>(List.of(unlisted("only-lint", "tools/lint --changed")));
+    var parts = new ArrayList<>(List.of(unlisted("only-lint", "tools/lint --changed", false)));
     try (Stream<Path> entries = Files.list(top)) {
       for (var module : entries.sorted().toList()) {
         var name = top.relativize(module).toString();
@@ -66,7 +67,7 @@ record Request(String run, String subject) {
           var command =
               "tools/junit %s -Dskein.release=true '%s'"
                   .formatted(name, String.join("' '", patterns));
-          parts.add(unlisted("only-" + name, command));
+          parts.add(unlisted("only-" + name, command, patterns.contains("--fast")));
         }
       }
     }
@@ -76,8 +77,9 @@ record Request(String run, String subject) {
     return parts;
   }
 
-  private static Part unlisted(String name, String command) {
-    return new Part(name, Set.of(), 2, "", Duration.ofHours(1), List.of(), command);
+  private static Part unlisted(String name, String command, boolean isFast) {
+    var runs = isFast ? Set.of("fast") : Set.<String>of();
+    return new Part(name, runs, 2, "", Duration.ofHours(1), List.of(), command);
   }
 
   List<String> leftOut() {

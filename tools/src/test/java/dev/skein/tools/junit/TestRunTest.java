@@ -71,6 +71,15 @@ class TestRunTest {
   }
 
   @Test
+  void aSelectionIsFastUnlessItHasATaggedTestOrAStory() {
+    var sample = List.of(Sample.class.getName());
+    var all = new Selection(List.of());
+    assertThat(TestRun.areFast(sample, new Selection(List.of("*#passes")))).isTrue();
+    assertThat(TestRun.areFast(sample, all)).isFalse();
+    assertThat(TestRun.areFast(List.of("story.CrashStoryTest"), all)).isFalse();
+  }
+
+  @Test
   void aMissingProgramFailsARelease() throws IOException {
     assertThat(
             run(Sample.class, TestRun.listedIn(Path.of("../config/release-skips.txt")), "*#lacks*"))

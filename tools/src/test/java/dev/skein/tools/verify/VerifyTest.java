@@ -38,7 +38,26 @@ class VerifyTest {
     write("config/parts.txt", PARTS);
     write("code", "1");
     write("docs/page", "1");
-    Files.copy(Path.of("sweep"), Files.createDirectory(top.resolve("tools")).resolve("sweep"));
+    for (var name :
+        List.of(
+            "tools/sweep",
+            "tools/minimal-linux",
+            "config/minimal-programs.txt",
+            "cli/src/main/launch/find-jdk.sh")) {
+      Files.createDirectories(top.resolve(name).getParent());
+      Files.copy(Path.of("..", name), top.resolve(name));
+    }
+  }
+
+  @Test
+  void onlyAFastPartFailsWithAnUndeclaredProgram() throws Exception {
+    write("config/minimal-programs.txt", "sh setpriv");
+    write(
+        "config/parts.txt",
+        "[runs=fast,release]\na | 1m | | uname\n[runs=release]\nb | 1m | | uname\n");
+    assertThat(verify("release", "b").run(Instant.now(), Duration.ofHours(1))).isZero();
+    assertThat(verify("release", "a").run(Instant.now(), Duration.ofHours(1))).isOne();
+    assertThat(top.resolve("target/verify/a/log")).content().containsPattern("uname: .*not found");
   }
 
   private void write(String name, String text) throws IOException {
@@ -118,7 +137,7 @@ class VerifyTest {
     release(60);
     assertThat(started()).as("the failed part first").containsExactly("code", "manual");
     assertThat(status(0)).contains("flaky code");
-    assertThat(top.resolve("target/verify/code.failed/log")).hasContent("the cause");
+    assertThat(top.resolve("target/verify/code.failed/log")).content().endsWith("the cause\n");
   }
 
   @Test

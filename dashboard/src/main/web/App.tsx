@@ -39,8 +39,9 @@ export function App(): VNode {
         <p role="status">Connecting to a manager…</p>
         {link.state === "lost" && (
           <p>
-            {sentence(link.reason)} If this lasts, check that the manager's daemon runs, and that any proxy before it
-            passes WebSockets on. Without a quorum, an admin can run <code>skein dashboard</code> on the manager.
+            {sentence(link.reason)} If this continues, check that the daemon is running on the manager, and that any
+            reverse proxy forwards WebSockets. Without a quorum, an admin can run <code>skein dashboard</code> on the
+            manager.
           </p>
         )}
       </main>
@@ -69,13 +70,14 @@ function Shell({ link, user, rights }: { link: Link; user: string; rights: strin
   const leave = (): void => {
     logOut().then(
       () => connect(),
-      (failure: Error) => connect(`this browser has forgotten the session, but ${failure.message}`),
+      (failure: Error) =>
+        connect(`you are logged out in this browser, but the session could not be revoked: ${failure.message}`),
     );
   };
   return (
     <div class="shell">
       <button type="button" class="skip" onClick={() => main.current?.focus()}>
-        Skip to the content
+        Skip to content
       </button>
       <header class="side">
         <a class="brand" href="#/">
@@ -86,7 +88,7 @@ function Shell({ link, user, rights }: { link: Link; user: string; rights: strin
         <div class="caller">
           <p>
             <strong title={user}>{user}</strong>
-            <span>{link.state === "open" ? `${capital(rights)}, through ${link.node}` : "Not connected"}</span>
+            <span>{link.state === "open" ? `${capital(rights)}, via ${link.node}` : "Not connected"}</span>
           </p>
           <ThemeSwitch />
           <button type="button" class="plain" aria-label="Log out" title="Log out" onClick={leave}>
@@ -188,9 +190,9 @@ function Screen({ section, name }: { section: string; name?: string }): VNode {
       return <Exercises />;
     default:
       return (
-        <Page title="No such screen">
+        <Page title="Page not found">
           <Empty>
-            Check the address, or go to the <a href="#/">overview</a>.
+            Check the URL, or go to the <a href="#/">overview</a>.
           </Empty>
         </Page>
       );

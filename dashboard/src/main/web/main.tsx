@@ -23,7 +23,8 @@ function enter(login: Promise<void>): void {
   login.then(
     () => connect(),
     (failure: Error) => {
-      if (storedKey() !== null) toast(`${sentence(failure.message)} Your earlier login goes on.`, "degraded");
+      if (storedKey() !== null)
+        toast(`${sentence(failure.message)} Your previous session is still active.`, "degraded");
       connect(failure.message);
     },
   );

@@ -12,7 +12,13 @@ const STACK = "own-edit";
 const WEB = `${STACK}_web`;
 const FILE = ["--compose-file", "src/test/browser/edits.yaml"];
 const HARD = " $HOME $X $$ \"a\" 'b' \\n #c: ü\u0085\n{{.Task.Slot}}\ttrue ";
-const LABELS = ["Set a variable", "Remove a variable", "Change a secret", "Change limits", "Change routes"];
+const LABELS = [
+  "Set environment variable",
+  "Remove environment variable",
+  "Change a secret",
+  "Change limits",
+  "Change routes",
+];
 
 const field = (page: Page, label: string): Locator => page.getByRole("dialog").getByLabel(label, { exact: true });
 
@@ -22,7 +28,7 @@ async function review(page: Page, label: string, fill: () => Promise<unknown>): 
   await button(page, label).click();
   await dialog.locator(".field :focus").waitFor();
   await fill();
-  await button(dialog, "Show the difference").press("Enter");
+  await button(dialog, "Preview changes").press("Enter");
   await button(dialog, "Back").waitFor();
   assert.equal(await dialog.locator(":focus").count(), 1, "the keyboard's focus has left the dialog");
   return dialog.innerText();
@@ -67,22 +73,22 @@ async function edits(tab: Watcher, role: Role): Promise<string[]> {
   const lines: string[] = [];
   await go(tab, `/services/${WEB}?tab=settings`, "PASSWORD");
 
-  const variable = await review(page, "Set a variable", async () => {
+  const variable = await review(page, "Set environment variable", async () => {
     await field(page, "Variable").selectOption("MODE");
     assert.equal(await field(page, "Value").inputValue(), isAdmin ? "fast" : "slow");
     await field(page, "Variable").selectOption("PASSWORD");
     assert.equal(await field(page, "Value").inputValue(), "");
-    await field(page, "Variable").selectOption(isAdmin ? "(a new variable)" : "MODE");
+    await field(page, "Variable").selectOption(isAdmin ? "(new variable)" : "MODE");
     if (isAdmin) await field(page, "Name").fill("null");
     await field(page, "Value").fill(isAdmin ? HARD : "fast");
   });
   assert.match(variable, /next deployment of own-edit undoes this change.*service update --env-add/s);
   if (isAdmin) await tab.check();
   await copiesTheLines(page);
-  lines.push(...(await confirm(page, "Set a variable")));
+  lines.push(...(await confirm(page, "Set environment variable")));
 
-  await review(page, "Remove a variable", () => field(page, "Variable").selectOption(`OLD_${role}`));
-  await confirm(page, "Remove a variable");
+  await review(page, "Remove environment variable", () => field(page, "Variable").selectOption(`OLD_${role}`));
+  await confirm(page, "Remove environment variable");
   lines.push(`services: { web: { environment: { OLD_${role}: !reset null } } }`);
 
   const secret = await review(page, "Change a secret", () => field(page, "New value").fill(`s3cret-ü-${role}`));
@@ -105,7 +111,7 @@ async function edits(tab: Watcher, role: Role): Promise<string[]> {
     const present = await field(page, "Routes").inputValue();
     assert.match(present, /^edit\.localhost\/ping:80,basic-auth=own-edit_users/);
     await field(page, "Routes").fill(`${present}\n${role}.localhost:0`);
-    await button(page, "Show the difference").click();
+    await button(page, "Preview changes").click();
     await page.getByRole("alert").getByText("invalid port", { exact: false }).waitFor();
     assert.equal(await page.locator("dialog :focus").count(), 1, "a failure has taken the keyboard's focus");
     await field(page, "Routes").fill(`${present}\n${role}.localhost:80,max-body=1m`);

@@ -46,7 +46,7 @@ export async function logsACommandIn(browser: Browser, manager: string): Promise
     await assert.rejects(fetch(`${listener}/0/a-code-of-another-website`));
     await page.goto(withPort);
     await shows(page, "lena");
-    await button(page, "Log the command in").click();
+    await button(page, "Authorize the CLI").click();
     await page.getByText("return to the terminal").waitFor();
     const context = /use the context (\S+)\./.exec((await local).stdout)?.[1] ?? "";
     assert.equal((await stat(join(home, "skein/contexts", context, "token"))).mode & 0o777, 0o600);
@@ -58,7 +58,7 @@ export async function logsACommandIn(browser: Browser, manager: string): Promise
 
     const remote = run("login", "--sso", "--no-open", origin);
     await page.goto(await address(remote));
-    await button(page, "Log the command in").click();
+    await button(page, "Authorize the CLI").click();
     remote.child.stdin?.write(`${await page.locator(".command code").innerText()}\n`);
     await remote;
     assert.match(await skein("token", "ls"), /skein login --sso/);

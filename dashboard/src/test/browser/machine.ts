@@ -74,7 +74,7 @@ async function usesTheScreen(): Promise<void> {
 async function migrates(): Promise<void> {
   await page.getByLabel("Tabs").getByRole("link", { name: "Overview" }).click();
   await button(`Migrate ${task}`).click();
-  await shows(page, "It would keep running");
+  await shows(page, "The VM will keep running");
   await check("plan");
   await button("Migrate").click();
   await shows(page, "Closing this dialog");

@@ -52,8 +52,8 @@ export async function deploysAPastedFile(admin: Watcher): Promise<void> {
     const dialog = dialogOf(page);
     const review = async (File: string, edition: string): Promise<void> => {
       await dialog.getByLabel("Compose file").fill(File);
-      await dialog.getByLabel("Variables").fill(`IMAGE=${image}\nEDITION=${edition}`);
-      await button(dialog, "Show the difference").click();
+      await dialog.getByLabel("Environment variables").fill(`IMAGE=${image}\nEDITION=${edition}`);
+      await button(dialog, "Preview changes").click();
     };
     const request = { [`stacks/${STACK}/compose`]: { File: `services: {db: {image: "${image}"}}` } };
     await go(tab, role === "admin" ? `/stacks/${STACK}` : "/stacks", role === "admin" ? "revision 1" : "Stacks");
@@ -72,7 +72,7 @@ export async function deploysAPastedFile(admin: Watcher): Promise<void> {
     await dialog.getByLabel("Stack").fill(STACK);
     await review(FILE.replace("data:/data", "./data:/data:ro"), "first");
     if (role === "stranger") {
-      await shows(page, "is not one of yours");
+      await shows(page, "don't have permission to deploy");
       await button(dialog, "Cancel").click();
       return isRefused(tab, [], request);
     }
@@ -80,7 +80,7 @@ export async function deploysAPastedFile(admin: Watcher): Promise<void> {
     page.once("dialog", (question) => question.dismiss());
     await page.keyboard.press("Escape");
     await shows(page, "nothing was changed");
-    const { y = Infinity } = (await button(dialog, "Show the difference").boundingBox()) ?? {};
+    const { y = Infinity } = (await button(dialog, "Preview changes").boundingBox()) ?? {};
     assert(y < PHONE.height, "the errors have pushed the dialog's end out of the window");
     await page.setViewportSize(desktop);
     await tab.check();
@@ -112,7 +112,7 @@ export async function stopsStartsAndRunsAJob(admin: Watcher): Promise<void> {
 
     await go(tab, `/${role === "admin" ? db : stack}`, "Recent events");
     await button(page, "Stop").click();
-    await shows(page, `Stop ${STACK}_db, which ends 1 running task`);
+    await shows(page, `Stop ${STACK}_db, which terminates 1 running task`);
     await confirm(page, "Stop");
     await shows(page, "was stopped");
     await shows(page, /0 of \d tasks? running/);
@@ -138,11 +138,11 @@ export async function restoresABackup(admin: Watcher): Promise<void> {
       if (role !== "admin")
         return isRefused(tab, ["Restore"], { "volumes/restore": { Name: volume, Overwrite: true } });
       await page.getByRole("button", { name: `Restore ${volume}` }).click();
-      await button(dialogOf(page), "Show the difference").click();
-      await shows(page, `Stop ${STACK}_db.1 for the exchange`);
+      await button(dialogOf(page), "Preview changes").click();
+      await shows(page, `Stop ${STACK}_db.1 while the data is replaced`);
       await tab.check();
       await confirm(page, "Restore");
-      await shows(page, "old copy, kept until");
+      await shows(page, "retained copy, kept until");
       await go(tab, `/stacks/${STACK}?tab=logs`, "the backup is old");
     });
     await skein("volume", "repository", "rm", "nas");

@@ -31,9 +31,9 @@ async function mapsAGroupOnThePage(admin: Watcher): Promise<void> {
   await go(admin, "/users", "Add a user");
   await button(page, "Add a user").click();
   await page.getByRole("dialog").getByLabel("Name").fill("team");
-  await page.getByLabel("Groups that sign in").fill("ops");
+  await page.getByLabel("SSO groups").fill("ops");
   // Mallory has this domain too, but her address is not verified.
-  await page.getByLabel("Addresses that sign in").fill("@example.com");
+  await page.getByLabel("SSO email addresses").fill("@example.com");
   await shows(page, "--sso-group ops --sso-email @example.com");
   await button(page.getByRole("dialog"), "Add a user").click();
   await shows(page, "ops, @example.com");
@@ -76,11 +76,11 @@ export async function signsInAtTheProvider(admin: Watcher, host: string): Promis
     await ended;
     const late = await openIn(browser, home);
     await late.page.route(/\?sign-on$/, async (route) => {
-      await shows(late.page, "Asking the provider");
+      await shows(late.page, "Contacting the identity provider");
       await route.continue();
     });
     await button(late.page, SIGN_IN).click();
-    await shows(late.page, /Can't use .* can't connect .* Links and tokens need no provider/);
+    await shows(late.page, /Can't use .* can't connect .* You can still log in with a link or a token/);
     await late.check();
     await late.page.close();
 

@@ -48,7 +48,7 @@ async function logsInOnceByALink(): Promise<Watcher> {
   );
 
   await tab.page.goto(link);
-  await tab.page.getByText("Your earlier login goes on").waitFor();
+  await tab.page.getByText("Your previous session is still active").waitFor();
 
   const second = await open(link);
   await shows(second.page, "Log in to Skein");
@@ -92,7 +92,7 @@ async function watchesARollout(tab: Watcher): Promise<void> {
     .locator(".progress")
     .filter({ hasText: /Canary\s*1 of 2 tasks/ })
     .waitFor();
-  await shows(page, "earlier spec");
+  await shows(page, "outdated spec");
   await tab.check();
   await visit(tab, "/", "Running deployments");
   await page.locator(".progress").getByRole("link", { name: "shop_web" }).click();
@@ -101,7 +101,7 @@ async function watchesARollout(tab: Watcher): Promise<void> {
     .locator(".progress")
     .filter({ hasText: /Completed\s*2 of 2 tasks/ })
     .waitFor();
-  await page.getByText("earlier spec").waitFor({ state: "detached" });
+  await page.getByText("outdated spec").waitFor({ state: "detached" });
 }
 
 async function readsAndSearchesTheLog(tab: Watcher): Promise<void> {
@@ -130,7 +130,7 @@ async function usesTheTerminal(tab: Watcher): Promise<void> {
   await shows(page, "42 hunter2");
   await tab.check();
   await page.keyboard.type("exit 3\n");
-  await shows(page, "ended with the exit code 3");
+  await shows(page, "exited with code 3");
 }
 
 async function showsMarkupAsText(tab: Watcher): Promise<void> {
@@ -146,7 +146,7 @@ async function showsMarkupAsText(tab: Watcher): Promise<void> {
 
 async function readsACauseOnce(tab: Watcher): Promise<void> {
   const { page } = tab;
-  await visit(tab, "/stacks/mill", "The last lines of mill_wheel.1");
+  await visit(tab, "/stacks/mill", "Last log lines of mill_wheel.1");
   await shows(page, `jammed ${MARKUP}`);
   await page.getByRole("table").getByRole("link", { name: "mill_wheel" }).waitFor();
   assert.equal((await page.locator("main").innerText()).match(/exit \(37\)/g)?.length, 1);
@@ -176,13 +176,13 @@ async function addsAChannelAndMutes(tab: Watcher): Promise<void> {
     await button(page, `${label} ${subject}`.trim()).click();
     await button(dialog, label).click();
   };
-  await visit(tab, "/alerts", "Nobody is told");
+  await visit(tab, "/alerts", "Alert notifications are not set up");
   await button(page, "Add a channel").click();
   await dialog.getByLabel("Name").fill("chat");
-  await dialog.getByLabel("Address").fill(`http://${host}:${(receiver.address() as AddressInfo).port}/s3cret`);
+  await dialog.getByLabel("URL").fill(`http://${host}:${(receiver.address() as AddressInfo).port}/s3cret`);
   await button(dialog, "Add a channel").click();
   await confirm("Test", "chat");
-  await shows(page, "The receiver has taken the message");
+  await shows(page, "The test message was delivered");
   assert(bodies.some((body) => JSON.parse(body).Test));
   await button(dialog, "Close").click();
   await confirm("Mute", "replicas-failing/mill_wheel");
@@ -193,7 +193,7 @@ async function addsAChannelAndMutes(tab: Watcher): Promise<void> {
   await confirm("Unmute", "replicas-failing/mill_wheel");
   await button(page, "Mute replicas-failing/mill_wheel").waitFor();
   await confirm("Remove", "chat");
-  await shows(page, "Nobody is told");
+  await shows(page, "Alert notifications are not set up");
   receiver.close().closeAllConnections();
 }
 
@@ -203,16 +203,16 @@ async function visitsTheOtherScreens(tab: Watcher): Promise<void> {
     "/stacks/shop": "Recent events",
     "/stacks/shop?tab=tasks": "shop_web.2",
     "/stacks/shop?tab=logs": "a late needle",
-    "/stacks/shop?tab=revisions": "What revision 1 changed",
+    "/stacks/shop?tab=revisions": "Changes in revision 1",
     "/stacks/shop?tab=routes": "shop.localhost",
     "/services": "broken",
     [`${WEB}?tab=routes`]: "shop.localhost",
     "/routes": "shop.localhost",
     "/volumes": "shop_data",
-    "/volumes?tab=jobs": "No volume was moved",
-    "/capacity?history=10s": "Afterwards",
+    "/volumes?tab=jobs": "No recent volume moves",
+    "/capacity?history=10s": "After consolidation",
     "/capacity?tab=services": "shop_web",
-    "/capacity?tab=nodes": "As a virtual machine",
+    "/capacity?tab=nodes": "Equivalent VM size",
     "/resources": "shop_default",
     "/resources?tab=volumes": "shop_data",
     "/resources?tab=configs": "shop_settings",
@@ -254,7 +254,7 @@ async function refusesAViewer(): Promise<void> {
   assert.equal(await button(page, "Scale").count(), 0);
 
   // The manager also refuses what the page does not offer.
-  await visit(tab, `${WEB}?tab=logs`, "An admin can give you another role");
+  await visit(tab, `${WEB}?tab=logs`, "Ask an admin for access");
   await visit(tab, `${WEB}?tab=terminal`, "Choose a task");
   await button(page, "Open").click();
   assert.match(await page.getByRole("alert").innerText(), /needs the role deployer/);
@@ -282,7 +282,7 @@ async function outlivesTheLeader(tab: Watcher): Promise<void> {
   // On a busy machine, another manager may win the election that a hand-over begins.
   await insist("node", "lead", "m1");
   await page.getByLabel("Screens").getByRole("link", { name: "Overview" }).click();
-  await shows(page, "m1 leads");
+  await shows(page, "m1 is the leader");
   // The notice may last only a moment.
   const seen = await page.evaluateHandle(() => {
     const record = { wasStale: false };
@@ -292,7 +292,7 @@ async function outlivesTheLeader(tab: Watcher): Promise<void> {
     return record;
   });
   await skein("dev", "kill", "m1");
-  await shows(page, /m[23] leads/);
+  await shows(page, /m[23] is the leader/);
   await page.getByText("This data is stale").first().waitFor({ state: "detached" });
   assert((await seen.jsonValue()).wasStale, "the page did not say that its data was stale");
   await shows(page, /Managers reachable\s*2 of 3/);
@@ -308,7 +308,7 @@ async function outlivesTheQuorum(): Promise<void> {
   await shows(tab.page, "--force-new-cluster");
   await tab.check();
   await skein("dev", "start", "m3");
-  await shows(tab.page, /m[23] leads/);
+  await shows(tab.page, /m[23] is the leader/);
 }
 
 /** Only a run that passes prints what its steps cost, so that a report of a failure begins with the cause. */

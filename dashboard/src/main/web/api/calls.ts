@@ -9,7 +9,7 @@ export class Failure extends Error {
 
   constructor(answer: Message) {
     const body = answer.Body as Partial<Schema["ApiError"]> | undefined;
-    super(body?.message ?? `the manager answered with the status ${answer.Status}`);
+    super(body?.message ?? `the manager responded with status ${answer.Status}`);
     this.status = answer.Status ?? 0;
     this.losses = body?.review?.Losses ?? [];
   }

@@ -107,7 +107,7 @@ export function connect(reason = ""): void {
 
 function awaitSign(): void {
   clearTimeout(timer);
-  timer = setTimeout(() => lose("the manager does not answer"), SILENCE_MS);
+  timer = setTimeout(() => lose("the manager is not responding"), SILENCE_MS);
 }
 
 function receive(message: Welcome | (Message & { ID?: number })): void {

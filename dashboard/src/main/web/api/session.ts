@@ -13,11 +13,11 @@ export function forgetKey(key: string): void {
 
 async function ask(request: RequestInit, path = PATH): Promise<Response> {
   const response = await fetch(path, request).catch(() => {
-    throw new Error("no manager answers at this address");
+    throw new Error("no manager is responding at this address");
   });
   if (response.ok || (request.method === "DELETE" && response.status === 401)) return response;
   const body: { message?: string } = await response.json().catch(() => ({}));
-  throw new Error(body.message ?? `the manager answered with the status ${response.status}`);
+  throw new Error(body.message ?? `the manager responded with status ${response.status}`);
 }
 
 async function begin(request: RequestInit, path = PATH): Promise<void> {
@@ -50,7 +50,10 @@ export async function finishSignOn(answer: URLSearchParams): Promise<void> {
   history.replaceState(null, "", location.pathname + place);
   if (attempt?.State !== answer.get("state")) throw new Error("this sign-in did not begin in this tab: try again");
   const Code = answer.get("code");
-  if (!Code) throw new Error(`the provider refuses: ${answer.get("error_description") ?? answer.get("error")}`);
+  if (!Code)
+    throw new Error(
+      `the identity provider rejected the sign-in: ${answer.get("error_description") ?? answer.get("error")}`,
+    );
   await begin(post({ Redirect: attempt.Redirect, Verifier: attempt.Verifier, Code }), SIGN_ON);
 }
 

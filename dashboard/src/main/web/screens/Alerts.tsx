@@ -34,7 +34,7 @@ export function Alerts(): VNode {
   return (
     <Page
       title="Alerts"
-      about="What is wrong in the cluster, and who is told of it."
+      about="Current problems in the cluster, and the channels that receive alerts."
       actions={
         <Action label="Mute all" isOffered={isAdmin}>
           <Muting subject="" />
@@ -48,13 +48,13 @@ export function Alerts(): VNode {
             title="Problems"
             aside={
               <span class="faint">
-                {Total > problems.length && `The worst ${number(problems.length)} of ${number(Total)} · `}
+                {Total > problems.length && `The ${number(problems.length)} most severe of ${number(Total)} · `}
                 <code>skein alert ls</code>
               </span>
             }
           >
             {problems.length === 0 ? (
-              <Empty>Nothing is wrong.</Empty>
+              <Empty>No problems detected.</Empty>
             ) : (
               <Problems problems={problems} beside={isAdmin ? beside : undefined} />
             )}
@@ -75,8 +75,8 @@ function Mutes({ mutes }: { mutes: Schema["MuteSummary"][] }): VNode {
         keyOf={({ Subject = "" }) => Subject}
         columns={[
           { title: "Subject", cell: ({ Subject }) => <Named name={Subject || "All problems"} /> },
-          { title: "Matches now", style: "wide", cell: ({ MatchCount = 0 }) => count(MatchCount, "problem") },
-          { title: "Ends", style: "short", cell: ({ Until }) => <Age time={Until} /> },
+          { title: "Current matches", style: "wide", cell: ({ MatchCount = 0 }) => count(MatchCount, "problem") },
+          { title: "Expires", style: "short", cell: ({ Until }) => <Age time={Until} /> },
           {
             title: "Actions",
             style: "buttons",
@@ -102,8 +102,8 @@ function Muting({ subject }: { subject: string }): VNode {
       run={() => call("post", "/skein/v1/alerts/mute", {}, { Subject: subject, Duration: hours * HOUR_NANOS })}
       done={`Muted ${subject || "all problems"} for ${span}.`}
     >
-      <p>No channel is told of a muted problem. The page and the commands still show it.</p>
-      <Field label="For" value={span} onChange={setSpan} options={Object.keys(HOURS)} />
+      <p>A muted problem sends no alerts. It still appears in the dashboard and the CLI.</p>
+      <Field label="Duration" value={span} onChange={setSpan} options={Object.keys(HOURS)} />
     </Form>
   );
 }

@@ -31,7 +31,7 @@ export function Audit(): VNode {
   const matches = ({ User, From, Node, Action, Target, Details }: Schema["AuditRecord"]): boolean =>
     [User, From, Node, Action, Target, Details].join(" ").toLowerCase().includes(search);
   return (
-    <Page title="Audit log" about="Who changed what, and what was refused, in the whole cluster.">
+    <Page title="Audit log" about="Changes and rejected requests across the cluster, and who made them.">
       <div class="tools">
         <Search label="Search these records" />
         <Choices name="outcome" label="Outcome" choices={OUTCOMES} />
@@ -45,7 +45,7 @@ export function Audit(): VNode {
               <Warnings texts={warnings} />
               <div class="card">
                 {rows.length === 0 ? (
-                  <Empty>No record matches. Load more records, or change the search.</Empty>
+                  <Empty>No matching records. Load more records, or change the search.</Empty>
                 ) : (
                   <Rows records={rows} />
                 )}

@@ -11,7 +11,7 @@ import { Consolidation } from "./Consolidation";
 export function Capacity(): VNode {
   const minHistory = useParam("history") || undefined;
   return (
-    <Page title="Capacity" about="What services and nodes have used, and how few nodes would do.">
+    <Page title="Capacity" about="Resource usage of services and nodes, and how many nodes you need.">
       <Tabs
         tabs={{
           consolidation: () => <Consolidation minHistory={minHistory} />,
@@ -84,7 +84,7 @@ function size(resources?: Schema["Resources"] | null): string {
 
 const SERVICE: Column<Schema["ServiceCapacity"]>[] = [
   {
-    title: "One replica of",
+    title: "Service (per replica)",
     cell: (row) => <Named name={row.Name} link={href(["services", row.Name])} below={sentence(row.Remark)} />,
   },
   ...MEASURES,
@@ -93,8 +93,8 @@ const SERVICE: Column<Schema["ServiceCapacity"]>[] = [
     style: "wide",
     cell: ({ Bottleneck }) => (Bottleneck === "cpu" ? "CPU" : capital(Bottleneck) || "–"),
   },
-  { title: "Reserves", style: "short wide", cell: (row) => size(row.Reserved) },
-  { title: "Should reserve", style: "short", cell: (row) => size(row.Recommended) },
+  { title: "Reserved", style: "short wide", cell: (row) => size(row.Reserved) },
+  { title: "Recommended", style: "short", cell: (row) => size(row.Recommended) },
 ];
 
 const NODE: Column<Schema["NodeCapacity"]>[] = [
@@ -105,7 +105,7 @@ const NODE: Column<Schema["NodeCapacity"]>[] = [
   { title: "Size", style: "short", cell: (row) => size(row.Size) },
   ...MEASURES,
   {
-    title: "As a virtual machine",
+    title: "Equivalent VM size",
     cell: ({ AsMachine, FitsOn }) => (
       <>
         {size(AsMachine)}

@@ -12,7 +12,7 @@ import { Card, Empty, Loaded, Notice } from "../ui/Page";
 import { Age, Status } from "../ui/Status";
 import { Named, Table } from "../ui/Table";
 
-const BY_ADDRESS = "as the address says";
+const BY_ADDRESS = "detect from the URL";
 const FORMATS = ["slack", "discord", "telegram", "ntfy", "json", "heartbeat"] as const;
 
 /** Tells an admin that no channel gets messages. A heartbeat gets none. */
@@ -20,8 +20,8 @@ export function NoChannelHint({ isLinked }: { isLinked?: boolean }): VNode | nul
   const { data } = useWatch("/skein/v1/alerts/channels", {}, { when: useRights().isAdmin });
   return data?.every(({ Spec }) => Spec?.Format === "heartbeat") ? (
     <Notice condition="idle">
-      Nobody is told when something goes wrong.{" "}
-      {isLinked ? <a href={href(["alerts"])}>Add a channel</a> : "Add a channel"} for mail, a chat or a phone.
+      Alert notifications are not set up. {isLinked ? <a href={href(["alerts"])}>Add a channel</a> : "Add a channel"}{" "}
+      for email, chat or push notifications.
     </Notice>
   ) : null;
 }
@@ -40,9 +40,7 @@ export function Channels(): VNode {
       <Loaded live={live} isPart>
         {(channels) =>
           channels.length === 0 ? (
-            <Empty>
-              A channel gets a message when a problem has lasted for a while, and another when it has ended.
-            </Empty>
+            <Empty>A channel receives an alert when a problem persists, and another when it is resolved.</Empty>
           ) : (
             <Table
               rows={channels}
@@ -54,7 +52,7 @@ export function Channels(): VNode {
                 },
                 { title: "Last message", cell: ({ Status }) => <Delivery status={Status ?? {}} /> },
                 {
-                  title: "Told after",
+                  title: "Alert delay",
                   style: "number wide",
                   cell: ({ Spec }) => (Spec?.Format === "heartbeat" ? "–" : duration((Spec?.After ?? 30e9) / 1e6)),
                 },
@@ -84,13 +82,13 @@ function Buttons({ name }: { name: string }): VNode {
     const { Results = [] } = await call("post", "/skein/v1/alerts/test", {}, { Channels: [name] });
     const error = Results[0]?.Error;
     if (error) throw new Error(error);
-    return { show: <Notice condition="healthy">The receiver has taken the message.</Notice> };
+    return { show: <Notice condition="healthy">The test message was delivered.</Notice> };
   };
   return (
     <div class="actions">
       <Action label="Test" subject={name}>
         <Form title={`Test ${name}?`} command={command("alert", "test", name)} run={test}>
-          <p>The leader sends a test message, and waits for the receiver's answer.</p>
+          <p>The leader sends a test message, and waits for the response.</p>
         </Form>
       </Action>
       <Action label="Remove" subject={name} kind="danger">
@@ -100,7 +98,7 @@ function Buttons({ name }: { name: string }): VNode {
           run={() => call("delete", "/skein/v1/alerts/channels/{id}", { id: name })}
           done={`Removed ${name}.`}
         >
-          <p>Its address and the messages that wait for it are removed.</p>
+          <p>This deletes the channel and its undelivered messages.</p>
         </Form>
       </Action>
     </div>
@@ -118,11 +116,11 @@ function Adding(): VNode {
       title="Add a channel"
       command={command("alert", "channel", "add", format && "--format", format, body.Name || "NAME", "-")}
       run={() => call("post", "/skein/v1/alerts/channels", {}, body).then(() => null)}
-      done={`Added ${body.Name}. Test it to see that its messages arrive.`}
+      done={`Added ${body.Name}. Send a test message to check delivery.`}
     >
       <Field label="Name" value={name} onChange={setName} />
       <Field
-        label="Address"
+        label="URL"
         type="password"
         value={address}
         onChange={setAddress}

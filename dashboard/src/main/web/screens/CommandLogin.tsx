@@ -24,23 +24,23 @@ export function CommandLogin(): VNode {
     );
   };
   return (
-    <Page title="Log in a command">
+    <Page title="CLI login">
       {failure && <Notice condition="failing">{sentence(failure)}</Notice>}
       {made.code && made.challenge === challenge ? (
         <>
-          <p>Paste this code into your own terminal within ten minutes. Never send it to anybody.</p>
+          <p>Paste this code into your own terminal within ten minutes. Never share it.</p>
           <Command text={made.code} label="the code" />
         </>
       ) : (
         <>
           <p>
-            Confirm only if you have just run <code>skein login --sso</code> yourself. The command gets all rights of{" "}
+            Confirm only if you have just run <code>skein login --sso</code> yourself. The CLI gets all permissions of{" "}
             <strong>{User}</strong>
-            {Person && `, in the name of ${Person},`} until this session expires or you log out.
+            {Person && `, on behalf of ${Person},`} until this session expires or you log out.
           </p>
           <p>
             <button type="button" class="primary" onClick={confirm}>
-              Log the command in
+              Authorize the CLI
             </button>
           </p>
         </>

@@ -20,7 +20,7 @@ export function Consolidation({ minHistory }: { minHistory?: string }): VNode {
   if (last?.Purpose === "consolidate" && last.State === "moving") return <Progress replicas={last.MoveCount ?? 0} />;
   return (
     <>
-      {last?.Purpose === "consolidate" && <p class="faint">The last consolidation has ended: {last.Message}.</p>}
+      {last?.Purpose === "consolidate" && <p class="faint">Last consolidation: {last.Message}.</p>}
       <Proposal key={last?.ID} minHistory={minHistory} />
     </>
   );
@@ -36,7 +36,7 @@ function Proposal({ minHistory }: { minHistory?: string }): VNode {
     <>
       <div class="tools">
         <Choices name="load" label="Load" choices={LOADS} />
-        {without && <a href={here({ without: "" })}>Plan with {without} again</a>}
+        {without && <a href={here({ without: "" })}>Include {without} again</a>}
       </div>
       <Loaded live={live}>
         {(plan) => (
@@ -51,11 +51,11 @@ function Proposal({ minHistory }: { minHistory?: string }): VNode {
               title={verdict(plan)}
               aside={whatIf.length === 0 && <Apply plan={plan} words={words} minHistory={minHistory} />}
             >
-              <Machines title="Now" nodes={plan.Nodes} isAfter={false} />
-              <Machines title="Afterwards" nodes={plan.Nodes} isAfter />
+              <Machines title="Current" nodes={plan.Nodes} isAfter={false} />
+              <Machines title="After consolidation" nodes={plan.Nodes} isAfter />
               <p class="legend">
-                <span class="cpus">CPU</span> <span class="memory">Memory</span> Each bar is the node's busiest hour,
-                with the margin, in {days(plan.Days)} of history.
+                <span class="cpus">CPU</span> <span class="memory">Memory</span> Each bar shows the busiest hour in{" "}
+                {days(plan.Days)} of history, plus the safety margin.
               </p>
             </Card>
             <Reasons nodes={plan.Nodes} />
@@ -70,10 +70,10 @@ function Proposal({ minHistory }: { minHistory?: string }): VNode {
 
 function verdict({ Nodes, WattsSaved, CostSaved }: Plan): string {
   const emptied = Nodes.filter((node) => node.Emptied).length;
-  if (emptied === 0) return "No node can be switched off";
+  if (emptied === 0) return "No node can be shut down";
   const saved = [WattsSaved > 0 && `${number(WattsSaved)} W`, CostSaved > 0 && `a cost of ${number(CostSaved)}`];
   const saving = saved.filter(Boolean).join(" and ");
-  return `${emptied} of ${count(Nodes.length, "node")} can be switched off${saving && `, which saves ${saving}`}`;
+  return `${emptied} of ${count(Nodes.length, "node")} can be shut down${saving && `, which saves ${saving}`}`;
 }
 
 function Machines({ title, nodes, isAfter }: { title: string; nodes: Node[]; isAfter: boolean }): VNode {
@@ -126,7 +126,7 @@ function Reasons({ nodes }: { nodes: Node[] }): VNode {
         keyOf={(node) => node.ID}
         columns={[
           { title: "Node", cell: (node) => <Named name={node.Name} link={href(["nodes", node.ID])} /> },
-          { title: "Plan", style: "short", cell: (node) => (node.Emptied ? "Switch off" : "Stays") },
+          { title: "Plan", style: "short", cell: (node) => (node.Emptied ? "Shut down" : "Keep") },
           { title: "Reason", cell: (node) => sentence(node.Reason) },
           {
             title: "What if",
@@ -151,7 +151,7 @@ function Moves({ plan: { Moves, VolumeBytes } }: { plan: Plan }): VNode {
             cell: (move) => (
               <Named
                 name={move.Replica}
-                tag={move.Move?.Live ? "migrates live" : undefined}
+                tag={move.Move?.Live ? "live migration" : undefined}
                 below={move.Move?.Volumes?.join(", ")}
               />
             ),
@@ -177,11 +177,12 @@ function Apply({ plan, words, minHistory }: { plan: Plan; words: string[]; minHi
         title={`Move ${count(plan.Moves.length, "replica")}?`}
         command={command(...words, "--apply")}
         run={() => call("post", "/skein/v1/consolidation", { minHistory })}
-        done="The consolidation has begun."
+        done="Consolidation started."
       >
         <p>
-          The leader plans again, pauses the nodes, and empties one after the other. A virtual machine migrates live if
-          it can. Any other replica with volumes stops for a moment. The rest start on their new node first.
+          Skein recalculates the plan, pauses the nodes to be shut down, and empties them one at a time. Virtual
+          machines are live-migrated where possible. Other replicas with volumes stop briefly. Replicas without volumes
+          start on the new node before they stop on the old one.
         </p>
       </Form>
     </Action>
@@ -198,14 +199,14 @@ function Progress({ replicas }: { replicas: number }): VNode {
             title="Stop the consolidation?"
             command={command("swarm", "consolidate", "--stop")}
             run={() => call("post", "/skein/v1/swarm/rebalance/stop", {}).then(() => null)}
-            done="The consolidation is stopped."
+            done="Consolidation stopped."
           >
-            <p>Moves that have begun are completed. The paused nodes stay paused until you activate them.</p>
+            <p>Moves in progress will finish. Paused nodes stay paused until you activate them.</p>
           </Form>
         </Action>
       }
     >
-      <p class="inset">Do not switch a machine off before it has ended.</p>
+      <p class="inset">Wait for the consolidation to finish before you shut down any node.</p>
     </Card>
   );
 }

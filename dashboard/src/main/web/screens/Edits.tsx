@@ -26,15 +26,19 @@ type Task = NonNullable<Schema["ServiceSpec"]["TaskTemplate"]>;
 
 /** A message from the page may have 256 KiB, and carries the value in base64. */
 const SECRET_BYTES_MAX = 128 * 1024;
-const NEW = "(a new variable)";
+const NEW = "(new variable)";
 
 const isEmpty = ({ Changes }: Answer): boolean => !Changes?.length;
 
 export function SettingEdits({ view, service }: { view: Schema["ServiceView"]; service: Row }): VNode {
   const facts = (name: string): string[] => view.Facts.find(({ Name }) => Name === name)?.Values ?? [];
   const edits: [string, boolean, (task: Task) => VNode][] = [
-    ["Set a variable", true, (task) => <SetVariable service={service} task={task} shown={facts("Env")} />],
-    ["Remove a variable", facts("Env").length > 0, (task) => <RemoveVariable service={service} task={task} />],
+    ["Set environment variable", true, (task) => <SetVariable service={service} task={task} shown={facts("Env")} />],
+    [
+      "Remove environment variable",
+      facts("Env").length > 0,
+      (task) => <RemoveVariable service={service} task={task} />,
+    ],
     ["Change a secret", facts("Secrets").length > 0, (task) => <SecretOfService task={task} />],
     ["Change limits", true, (task) => <Limits service={service} task={task} />],
   ];
@@ -78,8 +82,8 @@ function Difference(props: { answer: Answer; stack: string; children: ComponentC
         <>
           <p>
             {Revision ? `This becomes revision ${Revision} of ${props.stack}. ` : ""}
-            <strong>The next deployment of {props.stack} undoes this change</strong>, unless its file has the change
-            too.
+            <strong>The next deployment of {props.stack} undoes this change</strong>, unless you also make it in the
+            Compose file.
           </p>
           {props.children}
         </>
@@ -113,7 +117,8 @@ function ServiceEdit({ title, service: { ID, Name, Stack }, edit, routes, childr
           {lines ? (
             <div class="same lines">
               <span>
-                The lines for the file{replaced && `, in place of any ${replaced} that the service has there`}
+                Add these lines to the Compose file
+                {replaced && `, replacing any existing ${replaced} setting of the service`}
               </span>
               <Command text={lines} label="the lines" />
             </div>
@@ -153,7 +158,7 @@ function SetVariable({ service, task, shown }: { service: Row; task: Task; shown
   };
   return (
     <ServiceEdit
-      title={`Set a variable of ${service.Name}`}
+      title={`Set an environment variable for ${service.Name}`}
       service={service}
       edit={{ SetVariables: { [chosen === NEW ? typed.trim() : chosen]: value } }}
     >
@@ -167,7 +172,7 @@ function SetVariable({ service, task, shown }: { service: Row; task: Task; shown
         value={value}
         onChange={setValue}
         isOptional={!isHidden(chosen)}
-        hint={isHidden(chosen) ? "The present value is hidden." : "Write it without quotes."}
+        hint={isHidden(chosen) ? "The current value is hidden." : "Enter the value without quotes."}
       />
     </ServiceEdit>
   );
@@ -177,7 +182,11 @@ function RemoveVariable({ service, task }: { service: Row; task: Task }): VNode 
   const names = [...variablesOf(task).keys()];
   const [name, setName] = useState(names[0] ?? "");
   return (
-    <ServiceEdit title={`Remove a variable of ${service.Name}`} service={service} edit={{ RemoveVariables: [name] }}>
+    <ServiceEdit
+      title={`Remove an environment variable from ${service.Name}`}
+      service={service}
+      edit={{ RemoveVariables: [name] }}
+    >
       <Field label="Variable" value={name} onChange={setName} options={names} />
     </ServiceEdit>
   );
@@ -201,7 +210,10 @@ function Limits({ service, task }: { service: Row; task: Task }): VNode {
   ]);
   return (
     <ServiceEdit title={`Change the limits of ${service.Name}`} service={service} edit={Object.fromEntries(changed)}>
-      <p class="faint">These hold for each task. Write CPUs as 0.5 and memory as 512m, or leave a field empty.</p>
+      <p class="faint">
+        These values apply per task. For example, enter 0.5 for CPUs or 512m for memory. Leave a field empty to unset
+        it.
+      </p>
       {RESOURCES.map(({ field, label }) => (
         <Field
           key={field}
@@ -247,7 +259,7 @@ function RouteLines({ service, texts, hasOthers }: { service: Row; texts: string
         value={typed}
         onChange={setTyped}
         isOptional
-        hint={`One in each line, as in shop.example.com:8080,hsts. Deleting a line removes its route.${hasOthers ? " The routes that labels make are not listed." : ""}`}
+        hint={`One route per line, such as shop.example.com:8080,hsts. Deleting a line removes its route.${hasOthers ? " Routes defined by labels are not listed." : ""}`}
       />
     </ServiceEdit>
   );
@@ -267,7 +279,8 @@ export function SecretEdit({ name, children }: { name: string; children?: Compon
   const [value, setValue] = useState("");
   const ask = (more: { DryRun?: boolean; SeenIndex?: number }) => {
     const bytes = new TextEncoder().encode(value);
-    if (bytes.length > SECRET_BYTES_MAX) throw new Error("the page takes at most 128 KiB: use skein secret update");
+    if (bytes.length > SECRET_BYTES_MAX)
+      throw new Error("the dashboard accepts at most 128 KiB: use skein secret update");
     const Data = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
     return call("post", "/skein/v1/secrets/{id}/edit", { id: name }, { Data, ...more });
   };
@@ -284,8 +297,8 @@ export function SecretEdit({ name, children }: { name: string; children?: Compon
       show={(answer) => (
         <Difference answer={answer} stack={answer.stack}>
           <p>
-            Put the value into the file or the variable that <code>secrets.{nameInFile(answer.stack, name)}</code>{" "}
-            names.
+            Save the new value in the file or environment variable that{" "}
+            <code>secrets.{nameInFile(answer.stack, name)}</code> refers to.
           </p>
         </Difference>
       )}
@@ -298,7 +311,7 @@ export function SecretEdit({ name, children }: { name: string; children?: Compon
         type="lines"
         value={value}
         onChange={setValue}
-        hint="It is stored as typed, also with a line break at its end, and is never shown again."
+        hint="The value is stored exactly as typed, including any trailing newline, and is never shown again."
       />
     </Review>
   );

@@ -19,7 +19,7 @@ async function printed(output: Promise<Schema["LabOutput"]>): Promise<{ show: VN
 export function Exercises(): VNode {
   const live = useWatch("/skein/v1/lab", {}, { everySeconds: 1 });
   return (
-    <Page title="Exercises" about="Break this local cluster, and watch it elect a leader and heal.">
+    <Page title="Exercises" about="Inject failures into this local cluster, and watch it recover.">
       <Loaded live={live}>
         {(lab) => (
           <>
@@ -76,8 +76,8 @@ function Switch({ node: { Name: name, State } }: { node: Schema["LabView.Member"
           done={`Killed ${name}.`}
         >
           <p>
-            The node ends without warning, as in a power cut. If it serves this page, the page reconnects to another
-            manager.
+            The node stops abruptly, as in a power failure. If you are connected through it, the dashboard reconnects to
+            another manager.
           </p>
         </Form>
       </Action>
@@ -101,13 +101,8 @@ function Start({ exercise: { Name: name, Title, Obstacle } }: { exercise: Schema
   };
   return (
     <Action label="Start" subject={name} isOffered={Obstacle === ""}>
-      <Form
-        title={Title}
-        command={command("chaos", "exercise", "start", name)}
-        run={run}
-        done="The exercise has begun."
-      >
-        <p>The exercise creates services of its own, and then breaks something in this cluster.</p>
+      <Form title={Title} command={command("chaos", "exercise", "start", name)} run={run} done="Exercise started.">
+        <p>The exercise creates its own services, and then injects a failure into this cluster.</p>
       </Form>
     </Action>
   );
@@ -152,7 +147,7 @@ function Submission({ attempt: { Stage, Question } }: { attempt: Schema["LabView
   const flags = Question ? [isPrediction ? "--predict" : "--diagnosis", answer] : [];
   return (
     <Form
-      title={isPrediction ? "Make a prediction" : "Submit your repair"}
+      title={isPrediction ? "Make a prediction" : "Submit your fix"}
       command={command("chaos", "exercise", "submit", ...flags)}
       run={() =>
         printed(call("post", "/skein/v1/lab/submit", {}, isPrediction ? { Predict: answer } : { Diagnosis: answer }))
@@ -161,7 +156,7 @@ function Submission({ attempt: { Stage, Question } }: { attempt: Schema["LabView
       {Question ? (
         <Field label={Question} value={answer} onChange={setAnswer} />
       ) : (
-        <p>The exercise checks whether the cluster is well again.</p>
+        <p>The exercise checks whether the cluster is healthy again.</p>
       )}
     </Form>
   );

@@ -32,7 +32,7 @@ function LastLines({ service }: { service: string }): VNode | null {
   return (
     <figure class="last-lines">
       <figcaption>
-        The last lines of {shown.task} · <a href={href(["services", service], { tab: "logs" })}>Whole log</a>
+        Last log lines of {shown.task} · <a href={href(["services", service], { tab: "logs" })}>View all logs</a>
       </figcaption>
       <pre>{shown.lines.map(({ time, text }) => `${clock(time)}  ${text}`).join("\n")}</pre>
     </figure>

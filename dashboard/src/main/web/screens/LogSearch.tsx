@@ -90,7 +90,7 @@ export function Download({ selection, name }: { selection: Selection; name: stri
           size += piece.length;
           if (size <= DOWNLOAD_BYTES_MAX) return read(piece);
           stop();
-          toast(`The result exceeds ${bytes(DOWNLOAD_BYTES_MAX)}. Narrow the search, or use the command.`, "degraded");
+          toast(`The result exceeds ${bytes(DOWNLOAD_BYTES_MAX)}. Narrow the search, or use the CLI.`, "degraded");
         },
         end(failure) {
           setBusy(false);
@@ -103,7 +103,7 @@ export function Download({ selection, name }: { selection: Selection; name: stri
   };
   return (
     <button type="button" onClick={isBusy ? stop : begin}>
-      {isBusy ? "Cancel the download" : "Download"}
+      {isBusy ? "Cancel download" : "Download"}
     </button>
   );
 }

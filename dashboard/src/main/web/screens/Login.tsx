@@ -18,7 +18,7 @@ export function Login({ reason }: { reason: string }): VNode {
     setBusy(true);
     setFailure("");
     beginSignOn()
-      .catch((error: Error) => setFailure(`${sentence(error.message)} Links and tokens need no provider.`))
+      .catch((error: Error) => setFailure(`${sentence(error.message)} You can still log in with a link or a token.`))
       .finally(() => setBusy(false));
   };
   const submit = (event: Event): void => {
@@ -38,7 +38,7 @@ export function Login({ reason }: { reason: string }): VNode {
       {(failure || reason) && <Notice condition="degraded">{sentence(failure || reason)}</Notice>}
       {hasSignOn && (
         <button type="button" class="primary" aria-disabled={isBusy} onClick={signOn}>
-          {isBusy ? "Asking the provider…" : "Sign in with single sign-on"}
+          {isBusy ? "Contacting the identity provider…" : "Sign in with single sign-on"}
         </button>
       )}
       <p>This command opens the dashboard with a single-use link:</p>
@@ -49,7 +49,7 @@ export function Login({ reason }: { reason: string }): VNode {
           type="password"
           value={token}
           onChange={setToken}
-          hint="An admin makes one with “skein token create”. The browser does not keep it."
+          hint="An admin can create a token with “skein token create”. The browser does not store it."
         />
         <button type="submit" class={hasSignOn ? undefined : "primary"}>
           Log in

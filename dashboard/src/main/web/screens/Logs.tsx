@@ -70,11 +70,11 @@ export function Logs({ kind, name, services }: LogsProps): VNode {
     <>
       {form}
       <div class="tools">
-        <Choices name="tail" label="Earlier lines of each task" choices={TAILS} />
+        <Choices name="tail" label="Lines of history per task" choices={TAILS} />
         <Download selection={selection} name={name} />
         {held && !until && (
           <button type="button" onClick={() => setHeld(undefined)}>
-            Paused: follow again
+            Resume following
           </button>
         )}
       </div>
@@ -84,7 +84,11 @@ export function Logs({ kind, name, services }: LogsProps): VNode {
         <div class="log" role="log" aria-label="Log" aria-live="off" tabIndex={0} ref={box} onScroll={onScroll}>
           {lines.length === 0 && (
             <p class="empty">
-              {until && !live.isComplete ? "Searching…" : isNarrowed(selection) ? "No line matches." : "No lines yet."}
+              {until && !live.isComplete
+                ? "Searching…"
+                : isNarrowed(selection)
+                  ? "No matching lines."
+                  : "No lines yet."}
               {!until && " New lines appear as they are written."}
             </p>
           )}
@@ -173,7 +177,9 @@ function useLog(selection: Selection, services: string[], tail: number): Log {
     };
     const flags = { tail, follow: !selection.until, ...LOG_FORMAT };
     const readPresent = (): void => {
-      notice(`The leader is too old to search. These are the present tasks of at most ${STREAMS_MAX} services.`);
+      notice(
+        `The Skein version on the leader does not support log search. Showing the current tasks of at most ${STREAMS_MAX} services.`,
+      );
       for (const id of services) {
         streams.push(
           stream("get", "/services/{id}/logs", { id, ...flags }, { data: logReader({ line, notice }), end }),

@@ -9,7 +9,7 @@ import { Field, Form, Warnings } from "../ui/Action";
 import { Loaded } from "../ui/Page";
 import { Phase } from "./Volumes";
 
-const BEST = "The best node";
+const BEST = "Choose automatically";
 const FALLBACKS = ["Leave it where it is", "Restart it on the other node"];
 
 export function Migrate({ task }: { task: Schema["TaskRow"] }): VNode {
@@ -42,10 +42,10 @@ export function Migrate({ task }: { task: Schema["TaskRow"] }): VNode {
       title={`Migrate ${task.Name}`}
       command={command("task", "migrate", ...(To ? ["--to", To] : []), Cold && "--cold", task.Name)}
       run={run}
-      done={`${task.Name} is on its way.`}
+      done={`${task.Name} is migrating.`}
     >
-      <Field label="To node" value={chosen} onChange={setChosen} options={[BEST, ...others]} />
-      <Field label="If it can't migrate live" value={fallback} onChange={setFallback} options={FALLBACKS} />
+      <Field label="Target node" value={chosen} onChange={setChosen} options={[BEST, ...others]} />
+      <Field label="If live migration is not possible" value={fallback} onChange={setFallback} options={FALLBACKS} />
       <Loaded live={plan}>{(answer) => <Plan answer={answer} />}</Loaded>
     </Form>
   );
@@ -59,9 +59,9 @@ function Plan({ answer }: { answer: Schema["VolumeJobList"] }): VNode {
     <>
       <p role="status">
         {row?.Job?.Type === "migration"
-          ? `It would keep running, with its addresses and connections, and move from ${Source} to ${Target}.`
-          : `It would stop on ${Source}, and boot again on ${Target}.`}
-        {volumes.length > 0 && ` Its volumes go along: ${volumes.join(", ")}.`}
+          ? `The VM will keep running, with its addresses and connections, and move from ${Source} to ${Target}.`
+          : `The VM will stop on ${Source}, and boot again on ${Target}.`}
+        {volumes.length > 0 && ` These volumes move with it: ${volumes.join(", ")}.`}
       </p>
       <Warnings texts={answer.Warnings ?? []} />
     </>

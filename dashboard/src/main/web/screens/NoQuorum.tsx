@@ -12,8 +12,8 @@ export function NoQuorum({ manager }: { manager: string }): VNode {
   return (
     <Page title="No quorum">
       <Notice condition="degraded">
-        <strong>This data may be outdated.</strong> {manager} hears no leader, and shows what it knew last. Nothing can
-        be changed here. The page returns by itself when there is a leader again.
+        <strong>This data may be outdated.</strong> {manager} can't reach a leader, so this is a read-only view of its
+        last known state. The dashboard recovers automatically when a leader is available.
       </Notice>
       <Loaded live={live} isPart>
         {(known) => <Known known={known} manager={manager} />}
@@ -31,12 +31,12 @@ function Known({ known, manager }: { known: Schema["LastKnown"]; manager: string
     <>
       <WhatIsWrong problems={lost} isFrozen />
       {earlier.length > 0 && (
-        <Card title="Problems, as last known">
+        <Card title="Last known problems">
           <Problems problems={earlier} isFrozen />
         </Card>
       )}
       <div class="columns">
-        <Card title="Nodes, as last known" aside={<Shown rows={Nodes.length} total={NodeCount} />}>
+        <Card title="Last known nodes" aside={<Shown rows={Nodes.length} total={NodeCount} />}>
           <Table
             rows={Nodes}
             keyOf={({ ID }) => ID}
@@ -48,9 +48,9 @@ function Known({ known, manager }: { known: Schema["LastKnown"]; manager: string
             ]}
           />
         </Card>
-        <Card title="Services, as last known" aside={<Shown rows={Services.length} total={ServiceCount} />}>
+        <Card title="Last known services" aside={<Shown rows={Services.length} total={ServiceCount} />}>
           {Services.length === 0 ? (
-            <Empty>This manager knows of no services.</Empty>
+            <Empty>No services in the last known state.</Empty>
           ) : (
             <Table
               rows={Services}

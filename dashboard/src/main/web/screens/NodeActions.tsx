@@ -26,7 +26,9 @@ export function NodeActions({ node }: { node: Node }): VNode {
           run={() => change(node, { Availability: "active" })}
           done={`${Name} is active.`}
         >
-          <p>The node takes new tasks. Running tasks stay where they are, until “skein swarm rebalance” moves them.</p>
+          <p>
+            The node will accept new tasks. Running tasks stay where they are, until “skein swarm rebalance” moves them.
+          </p>
         </Form>
       </Action>
       <Action label="Drain" isOffered={Availability !== "drain"}>
@@ -37,11 +39,11 @@ export function NodeActions({ node }: { node: Node }): VNode {
           title={`Promote ${Name}?`}
           command={command("node", "promote", Name)}
           run={() => change(node, { Role: "manager" })}
-          done={`${Name} becomes a manager.`}
+          done={`Promoting ${Name} to manager.`}
         >
           <p>
-            As a manager, the node holds all of the cluster's state and secrets, and counts for the quorum. Keep the
-            number of managers odd.
+            As a manager, the node stores the full cluster state, including secrets, and counts toward the quorum. Keep
+            the number of managers odd.
           </p>
         </Form>
       </Action>
@@ -50,9 +52,9 @@ export function NodeActions({ node }: { node: Node }): VNode {
           title={`Make ${Name} the leader?`}
           command={command("node", "lead", Name)}
           run={() => call("post", "/skein/v1/nodes/{id}/lead", { id })}
-          done={`${Name} leads.`}
+          done={`${Name} is now the leader.`}
         >
-          <p>Changes wait for a moment, and the tasks keep running.</p>
+          <p>Changes to the cluster pause briefly. Tasks keep running.</p>
         </Form>
       </Action>
       <Action label="Demote" kind="danger" isOffered={Role !== "worker"}>
@@ -60,9 +62,9 @@ export function NodeActions({ node }: { node: Node }): VNode {
           title={`Demote ${Name}?`}
           command={command("node", "demote", Name)}
           run={() => change(node, { Role: "worker" })}
-          done={`${Name} becomes a worker.`}
+          done={`Demoting ${Name} to worker.`}
         >
-          <p>The cluster has one manager fewer, so it may bear fewer failures. The node stops serving this page.</p>
+          <p>With fewer managers, the cluster may tolerate fewer failures. The node stops serving the dashboard.</p>
         </Form>
       </Action>
       <Action label="Remove" kind="danger" isOffered={Role === "worker" && State === "down"}>
@@ -74,7 +76,7 @@ export function NodeActions({ node }: { node: Node }): VNode {
           leavesFor={href(["nodes"])}
           done={`Removed ${Name}.`}
         >
-          <p>The node can only return by joining anew.</p>
+          <p>To use this node later, you must join it to the cluster again.</p>
         </Form>
       </Action>
     </>
@@ -103,8 +105,8 @@ function Drain({ node }: { node: Node }): VNode {
           <>
             <p>
               {Total === 0
-                ? "No task runs on this node. It takes no new ones."
-                : `${count(Total, "task")} would leave the node:`}
+                ? "No tasks are running on this node. Draining it prevents new tasks from being scheduled here."
+                : `${count(Total, "task")} will be removed from the node:`}
             </p>
             <Warnings texts={warnings} />
             {Total > 0 && (
@@ -151,17 +153,12 @@ function SetLabel({ node }: { node: Node }): VNode {
   const [value, setValue] = useState("");
   return (
     <Form
-      title={`Set a label of ${node.Name}`}
+      title={`Set a label on ${node.Name}`}
       command={command("node", "update", "--label-add", `${key}=${value}`, node.Name)}
       run={() => change(node, { AddLabels: { [key]: value } })}
       done={`Set the label ${key}.`}
     >
-      <Field
-        label="Key"
-        value={typed}
-        onChange={setTyped}
-        hint="A service's constraints refer to it as node.labels.KEY."
-      />
+      <Field label="Key" value={typed} onChange={setTyped} hint="Use it in placement constraints as node.labels.KEY." />
       <Field label="Value" value={value} onChange={setValue} isOptional />
     </Form>
   );
@@ -171,7 +168,7 @@ function RemoveLabel({ node, keys }: { node: Node; keys: string[] }): VNode {
   const [key, setKey] = useState(keys[0] ?? "");
   return (
     <Form
-      title={`Remove a label of ${node.Name}`}
+      title={`Remove a label from ${node.Name}`}
       command={command("node", "update", "--label-rm", key, node.Name)}
       run={() => change(node, { RemoveLabels: [key] })}
       done={`Removed the label ${key}.`}
@@ -181,7 +178,7 @@ function RemoveLabel({ node, keys }: { node: Node; keys: string[] }): VNode {
         value={key}
         onChange={setKey}
         options={keys}
-        hint="Tasks whose constraints need the label leave the node."
+        hint="Tasks whose placement constraints require this label are removed from the node."
       />
     </Form>
   );

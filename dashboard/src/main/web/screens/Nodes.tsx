@@ -24,7 +24,7 @@ export function Nodes(): VNode {
         noun="nodes"
         live={live}
         keyOf={(row) => row.ID}
-        empty="Your role sees no nodes."
+        empty="No nodes are visible to your role."
         columns={[
           {
             title: "Name",
@@ -51,8 +51,8 @@ function Joining({ address }: { address: string }): VNode {
   return (
     <Form title="Add a node" command={command("swarm", "join-token", role)}>
       <p>
-        Install Skein on the new machine, start its daemon, and run the join command there. Whoever has that command can
-        join the cluster.
+        Install Skein on the new machine, start its daemon, and run the join command there. Anyone who has the command
+        can join the cluster.
       </p>
       <Field label="Role" value={role} onChange={setRole} options={["worker", "manager"]} />
       {isShown ? (

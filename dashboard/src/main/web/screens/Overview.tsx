@@ -50,7 +50,7 @@ function Cluster({ summary }: { summary: Summary }): VNode {
       {summary.ServiceTally?.Total === 0 && (
         <Card title="No services yet">
           <Empty>
-            Deploy the Compose file of a project from its directory, and it appears here.
+            To deploy a Compose project, run this command in its directory.
             <Command text="skein stack deploy" />
           </Empty>
         </Card>
@@ -65,7 +65,7 @@ function Cluster({ summary }: { summary: Summary }): VNode {
       <div class="columns">
         <Events events={summary.Events} limit={10} />
         {isAdmin && (
-          <Card title="Doctor" aside={<code class="faint">skein doctor</code>}>
+          <Card title="Diagnostics" aside={<code class="faint">skein doctor</code>}>
             <Loaded live={doctor} isPart>
               {({ PassedCount = 0 }) => <Diagnosis findings={findings} passed={PassedCount} />}
             </Loaded>
@@ -83,13 +83,13 @@ function More({ shown, total, to = "services" }: { shown: number; total: number;
 function verdictOf(summary: Summary, findings: Schema["Diagnosis.Finding"][]): [Condition, string] {
   if (summary.ProblemCount > 0) {
     const isFailing = summary.Problems.some(({ Condition }) => Condition === "failing");
-    return [isFailing ? "failing" : "degraded", `${count(summary.ProblemCount, "problem")} to look at`];
+    return [isFailing ? "failing" : "degraded", `${count(summary.ProblemCount, "problem")} detected`];
   }
   if (findings.some(({ Severity }) => Severity !== "warning")) {
-    return ["degraded", "The services run, but the doctor has found a fault"];
+    return ["degraded", "Services are running, but a diagnostic check failed"];
   }
   const isChanging = summary.RolloutCount > 0 || summary.ServiceTally?.Changing || summary.NodeTally?.Changing;
-  return isChanging ? ["changing", "Changes are under way, and nothing has failed"] : ["healthy", "All is well"];
+  return isChanging ? ["changing", "Changes in progress, no problems detected"] : ["healthy", "No problems detected"];
 }
 
 function Verdict({ summary, findings }: { summary: Summary; findings: Schema["Diagnosis.Finding"][] }): VNode {
@@ -117,7 +117,7 @@ function Verdict({ summary, findings }: { summary: Summary; findings: Schema["Di
         </Figure>
         <Figure title="Managers reachable" value={ManagersReachable} of={Managers}>
           <span>
-            <a href={href(["nodes", Leader])}>{Leader}</a> leads · quorum {Quorum}
+            <a href={href(["nodes", Leader])}>{Leader}</a> is the leader · quorum {Quorum}
           </span>
         </Figure>
       </div>
@@ -152,7 +152,7 @@ function NodeTiles({ nodes }: { nodes: Schema["NodeRow"][] }): VNode {
       <ul class="nodes">{nodes.map((node) => !isSmall(node) && <NodeTile key={node.ID} node={node} />)}</ul>
       {small.length > 0 && (
         <div class="workers">
-          <h3>{count(small.length, "healthy worker")}, with their tasks</h3>
+          <h3>{count(small.length, "healthy worker")}, with task counts</h3>
           <ul class="nodes dense">
             {small.map((node) => (
               <SmallTile key={node.ID} node={node} />
@@ -221,7 +221,7 @@ function Diagnosis({ findings, passed }: { findings: Schema["Diagnosis.Finding"]
         const condition = Severity === "warning" ? "degraded" : "failing";
         return (
           <li key={key}>
-            <Icon name={condition} label={Severity === "warning" ? "warning" : "fault"} />
+            <Icon name={condition} label={Severity === "warning" ? "warning" : "error"} />
             <div>
               <strong>{Check}</strong>{" "}
               <span class="faint">
@@ -236,7 +236,7 @@ function Diagnosis({ findings, passed }: { findings: Schema["Diagnosis.Finding"]
         <Icon name="healthy" />
         <div>
           {count(passed, "check")} passed.
-          {groups.size > shownMax && ` The command shows ${count(groups.size - shownMax, "more finding")}.`}
+          {groups.size > shownMax && ` Run skein doctor to see ${count(groups.size - shownMax, "more finding")}.`}
         </div>
       </li>
     </ul>

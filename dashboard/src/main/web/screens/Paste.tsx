@@ -49,9 +49,9 @@ function Deployment({ stack }: { stack?: string }): VNode {
   const Prune = orphans === ORPHANS[1];
   const ask = async (Shown?: Schema["ShownDifference"]): Promise<Schema["ComposeResult"]> => {
     setProblems({});
-    if (!manages(name)) throw new Error(`the stack ${name} is not one of yours`);
+    if (!manages(name)) throw new Error(`you don't have permission to deploy the stack ${name}`);
     if (new Blob([File, Variables]).size > BYTES_MAX) {
-      throw new Error('the file and its variables have more than 100 KiB: use "skein stack deploy"');
+      throw new Error('the file and its environment variables exceed 100 KiB: use "skein stack deploy"');
     }
     const answer = await call("post", "/skein/v1/stacks/{name}/compose", { name }, { File, Variables, Prune, Shown });
     if (!answer.Errors?.length) return answer;
@@ -68,32 +68,33 @@ function Deployment({ stack }: { stack?: string }): VNode {
           <StackChanges changes={Changes} />
           <Warnings texts={warnings} />
           <p class="faint" data-unsaved={unsaved}>
-            The cluster keeps the text for the next edit. Only those who may deploy the stack can read it.
+            Skein saves the file and its environment variables for your next edit. Only users who can deploy the stack
+            can read them.
           </p>
         </>
       )}
       // The warnings have been read.
       run={({ Shown }) => ask(Shown).then(() => null)}
-      done={`The deployment of ${name} has begun.`}
+      done={`Started deploying ${name}.`}
       leavesFor={stack ? undefined : href(["stacks", name])}
     >
-      {!stack && <Field label="Stack" value={typed} onChange={setTyped} hint="A new stack, or one to update." />}
+      {!stack && <Field label="Stack" value={typed} onChange={setTyped} hint="The name of a new or existing stack." />}
       <Field
         label="Compose file"
         type="lines"
         value={File}
         onChange={setFile}
-        hint="It can't have builds or other files. A relative folder for data becomes a volume."
+        hint="The file can't build images or refer to other files. A writable relative bind mount, such as ./data, becomes a volume."
       />
       <Field
-        label="Variables"
+        label="Environment variables"
         type="lines"
         value={Variables}
         onChange={setVariables}
         isOptional
-        hint="The project's .env, with a line NAME=value for each. They also stand for any env_file."
+        hint="One NAME=value per line, as in a .env file. These values also replace any env_file."
       />
-      {stack && <Field label="Services that the file lacks" value={orphans} onChange={setOrphans} options={ORPHANS} />}
+      {stack && <Field label="Services not in the file" value={orphans} onChange={setOrphans} options={ORPHANS} />}
       <span hidden data-unsaved={unsaved} />
       {problems.Errors?.map((error) => (
         <Notice key={error} condition="failing">

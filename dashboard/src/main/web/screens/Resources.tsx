@@ -19,7 +19,10 @@ const EXAMPLES = {
 export function Resources(): VNode {
   const tabs = Object.entries(EXAMPLES).map(([kind, example]) => [kind, () => <List kind={kind} example={example} />]);
   return (
-    <Page title="Resources" about="What services use. The page never gets the data of a secret or a config.">
+    <Page
+      title="Resources"
+      about="Networks, volumes, configs and secrets. The dashboard never loads the content of a secret or config."
+    >
       <Tabs tabs={Object.fromEntries(tabs)} />
     </Page>
   );
@@ -41,7 +44,7 @@ function List({ kind, example }: { kind: string; example: string }): VNode {
       keyOf={(row) => `${row.Name} ${row.Detail}`}
       empty={
         <>
-          There are no {kind}. Declare one in a stack's file, or make one with a command.
+          There are no {kind}. Declare one in a Compose file, or create one with the CLI.
           <Command text={example} />
         </>
       }

@@ -63,22 +63,22 @@ export function Restore({ volume }: { volume: Schema["ClusterVolume"] }): VNode 
           <ul class="changes">
             {Jobs.map(({ Job, Source, Target }) => (
               <li key={Job?.ID}>
-                Replace <strong>{Job?.Volumes?.join(", ")}</strong> on {Source || Target} with the backup of{" "}
+                Replace <strong>{Job?.Volumes?.join(", ")}</strong> on {Source || Target} with the backup from{" "}
                 {timeOf(chosen)}
                 {Source && Source !== Target && `, on ${Target}`}
               </li>
             ))}
-            {Replicas.length > 0 && <li>Stop {Replicas.join(", ")} for the exchange</li>}
+            {Replicas.length > 0 && <li>Stop {Replicas.join(", ")} while the data is replaced</li>}
           </ul>
           <p>
-            The volume loses all that was written after the backup. The present data stays for 7 days as an old copy,
-            which “skein volume recover” brings back.
+            The volume loses everything written since the backup. Skein keeps the current data for 7 days as a retained
+            copy, which you can recover with “skein volume recover”.
           </p>
           <Warnings texts={warnings} />
         </>
       )}
       run={() => ask(false).then(() => null)}
-      done="The restore has begun. The tab Jobs shows its progress."
+      done="Restore started. The Jobs tab shows its progress."
     >
       <Warnings texts={unread} />
       <Field label="Backup" value={labelOf(chosen)} onChange={setLabel} options={Snapshots.map(labelOf)} />

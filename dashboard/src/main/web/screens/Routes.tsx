@@ -32,12 +32,12 @@ export function Routes(): VNode {
 function OpenAddresses(): VNode | null {
   const rows = useWatch("/skein/v1/exposure", {}, { everySeconds: 5 }).data?.Addresses ?? [];
   return rows.length === 0 ? null : (
-    <Card title="What strangers can reach" aside={<span class="faint">No password, login or address list</span>}>
+    <Card title="Public endpoints" aside={<span class="faint">No authentication or IP allow-list</span>}>
       <FirstRows
         rows={rows}
         keyOf={({ Address, Service }) => `${Address} ${Service}`}
         columns={[
-          { title: "Open at", cell: ({ Address = "", Remark }) => <Named name={Address} below={Remark} /> },
+          { title: "Endpoint", cell: ({ Address = "", Remark }) => <Named name={Address} below={Remark} /> },
           { title: "Kind", style: "wide", cell: ({ Kind = "" }) => capital(Kind) },
           { title: "Service", cell: ({ Service = "" }) => <a href={href(["services", Service])}>{Service}</a> },
         ]}
@@ -99,7 +99,7 @@ function Addresses({ routes }: { routes: Schema["RouteSummary"][] }): VNode {
             cell: ({ ServiceID, ServiceName = "" }) =>
               ServiceID ? <a href={href(["services", ServiceName])}>{ServiceName}</a> : ServiceName,
           },
-          { title: "Guard", cell: ({ Guards = [] }) => capital(Guards.join(", ") || "none") },
+          { title: "Access control", cell: ({ Guards = [] }) => capital(Guards.join(", ") || "none") },
           {
             title: "Replicas",
             cell: (route) => (
@@ -129,7 +129,7 @@ function Addresses({ routes }: { routes: Schema["RouteSummary"][] }): VNode {
 function Failures({ routes }: { routes: Schema["RouteSummary"][] }): VNode | null {
   const rows = routes.flatMap(({ URL, Failures = [] }) => Failures.map((failure) => ({ URL, ...failure })));
   return rows.length === 0 ? null : (
-    <Card title="Why requests failed" aside={<span class="faint">502, 503 and 504 in the last ten minutes</span>}>
+    <Card title="Failed requests" aside={<span class="faint">502, 503 and 504 in the last ten minutes</span>}>
       <FirstRows
         rows={rows}
         keyOf={({ URL, Status, Cause }) => `${URL} ${Status} ${Cause}`}

@@ -96,7 +96,7 @@ function Details({
             {manages && <SettingEdits view={view} service={service} />}
             <div class="columns">
               <Facts title="Settings" facts={view.Facts} />
-              <Card title="What the last update changed">
+              <Card title="Changes in the last update">
                 {Changes.length === 0 ? (
                   <Empty>No update has changed this service's settings.</Empty>
                 ) : (
@@ -135,7 +135,7 @@ function Explanation(props: {
   const more = Slots.length - shown.length + SlotsOmitted;
   return (
     <Card
-      title={isStated ? "Why no node takes it" : "What is going on"}
+      title={isStated ? "Why tasks can't be scheduled" : "Status details"}
       aside={<code class="faint">{command("service", "explain", Name)}</code>}
     >
       <ul class="rows">
@@ -149,7 +149,7 @@ function Explanation(props: {
                 {nodes.size > 5 ? count(nodes.size, "node") : [...nodes].sort().join(", ")}: {prose(reason)}
               </p>
             ))}
-            {!isStated && more > 0 && <p>The command shows {count(more, "more slot")}.</p>}
+            {!isStated && more > 0 && <p>Run skein service explain to see {count(more, "more slot")}.</p>}
           </div>
         </li>
       </ul>

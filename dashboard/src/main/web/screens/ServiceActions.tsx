@@ -26,9 +26,9 @@ export function ServiceActions({ view, service }: { view: Schema["ServiceView"];
           title={`Promote the canary of ${Name}?`}
           command={command("service", "promote", Name)}
           run={promote}
-          done={`The update of ${Name} goes on.`}
+          done={`Resumed the update of ${Name}.`}
         >
-          <p>The update goes on to all other tasks.</p>
+          <p>The update continues with the remaining tasks.</p>
         </Form>
       </Action>
       <Action label="Scale" isOffered={view.Replicas !== undefined}>
@@ -39,9 +39,9 @@ export function ServiceActions({ view, service }: { view: Schema["ServiceView"];
           title={`Run ${Name} now?`}
           command={command("service", "update", "--force", Name)}
           run={() => change(service, { Restart: true })}
-          done={`A run of ${Name} has begun.`}
+          done={`Started ${Name}.`}
         >
-          <p>A new run begins. The job's settings and its schedule stay as they are.</p>
+          <p>This starts a new run of the job. Its settings and schedule don't change.</p>
           <Warnings
             texts={service.RunningTasks > 0 ? ["The job is running, and the new run may stop its tasks."] : []}
           />
@@ -55,7 +55,7 @@ export function ServiceActions({ view, service }: { view: Schema["ServiceView"];
           run={() => change(service, { Restart: true })}
           done={`${Name} is restarting.`}
         >
-          <p>Each task is replaced by a new one, at the pace of the service's updates.</p>
+          <p>Skein replaces every task in a rolling restart, using the update settings of the service.</p>
         </Form>
       </Action>
       <Action label="Change image" isOffered={view.HasImage}>
@@ -84,7 +84,8 @@ export function ServiceActions({ view, service }: { view: Schema["ServiceView"];
           done={`Removed ${Name}.`}
         >
           <p>
-            Its tasks stop, and its settings are removed. Its volumes stay, and the nodes keep its logs for a while.
+            This stops all tasks and deletes the service. Its volumes are kept, and its logs remain available for a
+            limited time.
           </p>
         </Form>
       </Action>
@@ -93,7 +94,9 @@ export function ServiceActions({ view, service }: { view: Schema["ServiceView"];
 }
 
 function StackNote({ service }: { service: Row }): VNode | null {
-  return service.Stack ? <p class="faint">The next deployment of {service.Stack} applies what its file says.</p> : null;
+  return service.Stack ? (
+    <p class="faint">The next deployment of {service.Stack} applies the settings in its Compose file.</p>
+  ) : null;
 }
 
 function Scale({ service, replicas }: { service: Row; replicas: number }): VNode {
@@ -106,7 +109,7 @@ function Scale({ service, replicas }: { service: Row; replicas: number }): VNode
       done={`Scaled ${service.Name} to ${count(Number(wanted), "replica")}.`}
     >
       <Field label="Replicas" type="number" value={wanted} onChange={setWanted} />
-      <Warnings texts={wanted === "0" && replicas > 0 ? ["With no replicas, the service stops answering."] : []} />
+      <Warnings texts={wanted === "0" && replicas > 0 ? ["With no replicas, the service stops responding."] : []} />
       <StackNote service={service} />
     </Form>
   );
@@ -126,7 +129,7 @@ function Image({ service }: { service: Row }): VNode {
         label="Image"
         value={typed}
         onChange={setTyped}
-        hint="The same tag again updates to the image that it names now."
+        hint="Keep the same tag to update to the latest image with that tag."
       />
       <StackNote service={service} />
     </Form>

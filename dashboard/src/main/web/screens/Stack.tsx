@@ -93,7 +93,7 @@ export function Stack({ name }: { name: string }): VNode {
 function Edited({ stack, revisions }: { stack: string; revisions: Schema["RevisionSummary"][] }): VNode | null {
   return revisions[0]?.Edited ? (
     <Notice condition="idle">
-      This stack was changed here, and not in its file. The next deployment undoes each change that the file lacks.{" "}
+      This stack was edited in the dashboard. The next deployment undoes each change that is not in the Compose file.{" "}
       <a href={href(["stacks", stack], { tab: "revisions" })}>See the changes</a>
     </Notice>
   ) : null;
@@ -149,7 +149,7 @@ function Revisions(props: { stack: string; revisions: Schema["RevisionSummary"][
   if (revisions.length === 0) {
     return (
       <div class="card">
-        <Empty>Only “skein stack deploy” records revisions, and it has not deployed this stack.</Empty>
+        <Empty>This stack has no revisions, because it was not deployed with “skein stack deploy”.</Empty>
       </div>
     );
   }
@@ -175,7 +175,7 @@ function Revisions(props: { stack: string; revisions: Schema["RevisionSummary"][
         </ul>
       </Card>
       <Card
-        title={`What revision ${chosen} changed`}
+        title={`Changes in revision ${chosen}`}
         aside={
           <Action label="Roll back" subject={`to revision ${chosen}`} isOffered={manages && chosen !== latest}>
             <Rollback stack={stack} to={chosen} />
@@ -227,7 +227,7 @@ function Removal({ stack }: { stack: string }): VNode {
       leavesFor={href(["stacks"])}
       done={`Removed ${stack}.`}
     >
-      <p>Its services stop, and its networks, configs, secrets and revisions are removed. Its volumes stay.</p>
+      <p>This deletes the services, networks, configs, secrets and revisions of the stack. Its volumes are kept.</p>
     </Form>
   );
 }

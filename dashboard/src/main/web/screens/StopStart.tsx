@@ -45,7 +45,7 @@ export function StopStart({ services, ...subject }: Subject): VNode {
 }
 
 const lineOf = ({ Name, State, Message }: Step): string =>
-  `${Name}: ${Message || (State === "done" ? "started" : "waits for its tasks to be healthy")}`;
+  `${Name}: ${Message || (State === "done" ? "started" : "waiting for tasks to become healthy")}`;
 
 function Steps({ verb, noun, name, services, isPart }: Subject & { verb: Verb }): VNode {
   const [steps, setSteps] = useState<Step[]>();
@@ -86,7 +86,7 @@ function Steps({ verb, noun, name, services, isPart }: Subject & { verb: Verb })
     }
   };
   const change = (service: Schema["ServiceRow"]): string =>
-    `${capital(verb)} ${service.Name}${verb === "stop" && service.RunningTasks > 0 ? `, which ends ${count(service.RunningTasks, "running task")}` : ""}`;
+    `${capital(verb)} ${service.Name}${verb === "stop" && service.RunningTasks > 0 ? `, which terminates ${count(service.RunningTasks, "running task")}` : ""}`;
   return (
     <Form
       title={`${capital(verb)} ${name}?`}
@@ -102,9 +102,9 @@ function Steps({ verb, noun, name, services, isPart }: Subject & { verb: Verb })
       </ul>
       <p>
         {verb === "stop"
-          ? "Settings, replicas and volumes stay. The containers end, so only files in volumes and binds last."
-          : "The tasks start anew, with the settings and replicas that are stored."}
-        {noun === "stack" && " The services take turns by their dependencies."}
+          ? "Settings, replica counts and volumes are kept. Container files outside volumes and bind mounts are lost."
+          : "New tasks start with the saved settings and replica counts."}
+        {noun === "stack" && " Services are processed in dependency order."}
       </p>
     </Form>
   );

@@ -8,7 +8,7 @@ import { Age, cpuOf, memoryOf, Status } from "../ui/Status";
 import { Choices, Listing, Named, useChoice, useListQuery } from "../ui/Table";
 import { Migrate } from "./Migrate";
 
-const SCOPES = ["current", "with ended"];
+const SCOPES = ["current", "with history"];
 
 export function Tasks(props: {
   of: { service?: string; stack?: string; node?: string };
@@ -24,9 +24,13 @@ export function Tasks(props: {
       noun="tasks"
       live={live}
       isPart
-      tools={<Choices name="tasks" label="Which tasks" choices={SCOPES} />}
+      tools={<Choices name="tasks" label="Task filter" choices={SCOPES} />}
       keyOf={(row) => row.ID}
-      empty={of.node ? "No task runs on this node." : "No task runs. Scale the service up, or look at the ended tasks."}
+      empty={
+        of.node
+          ? "No tasks are running on this node."
+          : "No tasks are running. Scale the service up, or select “With history” to see past tasks."
+      }
       columns={[
         {
           title: "Task",
@@ -35,7 +39,7 @@ export function Tasks(props: {
             <>
               <Named name={row.Name} link={of.service ? undefined : href(["services", row.Service])} />
               {row.Machine && <span class="tag">VM</span>}
-              {!row.Current && <span class="tag">earlier spec</span>}
+              {!row.Current && <span class="tag">outdated spec</span>}
               {row.Machine && <small>{row.Machine}</small>}
             </>
           ),

@@ -15,9 +15,9 @@ interface Run {
 }
 
 const TEXTS = {
-  terminal: { offer: "a shell in it", hint: "The program ends when you leave this tab." },
-  console: { offer: "its serial console", hint: "Press Enter for a prompt. The log has the earlier output." },
-  screen: { offer: "its screen", hint: "A click gives the machine your keyboard." },
+  terminal: { offer: "a shell in it", hint: "The command is terminated when you leave this tab." },
+  console: { offer: "its serial console", hint: "Press Enter for a prompt. Earlier output is in the logs." },
+  screen: { offer: "its screen", hint: "Click the screen to send keystrokes to the VM." },
 };
 
 export function Terminal({ service, kind }: { service: Schema["ServiceRow"]; kind: keyof typeof TEXTS }): VNode {
@@ -42,7 +42,7 @@ export function Terminal({ service, kind }: { service: Schema["ServiceRow"]; kin
       }
       const { showScreen } = await import("../terminal/screen");
       await showScreen(element, run.task, stop.signal, setKeyboard);
-      throw new Error("the screen has closed. The machine may have stopped or migrated");
+      throw new Error("the screen has closed. The VM may have stopped or migrated");
     };
     setFailure("");
     setKeyboard(undefined);
@@ -66,9 +66,9 @@ export function Terminal({ service, kind }: { service: Schema["ServiceRow"]; kin
                 options={[...new Set(running.map(({ Name }) => Name))]}
                 onChange={(chosen) => replaceQuery({ task: chosen })}
               />
-              {kind === "terminal" && <Field label="Program" value={program} onChange={setProgram} />}
+              {kind === "terminal" && <Field label="Command" value={program} onChange={setProgram} />}
               <button type="submit" class="primary">
-                {run ? "Open anew" : "Open"}
+                {run ? "Reopen" : "Open"}
               </button>
               {keyboard && !failure && (
                 <button type="button" onClick={() => keyboard.sendCtrlAltDel()}>
@@ -88,12 +88,12 @@ export function Terminal({ service, kind }: { service: Schema["ServiceRow"]; kin
         ) : (
           <Empty>
             {task
-              ? `Choose a task, and open ${TEXTS[kind].offer}. The audit log records who opens one.`
-              : "No task of this service runs."}
+              ? `Choose a task, and open ${TEXTS[kind].offer}. The audit log records who connects.`
+              : "This service has no running tasks."}
           </Empty>
         )}
         <div class="pages">
-          <span>{run && `Shift+Tab leaves the ${kind}. ${TEXTS[kind].hint}`}</span>
+          <span>{run && `Press Shift+Tab to move the focus out of the ${kind}. ${TEXTS[kind].hint}`}</span>
           {kind === "terminal" && <code>{command("exec", "-it", name, ...words)}</code>}
           {kind === "console" && <code>{command("console", name)}</code>}
         </div>

@@ -24,7 +24,7 @@ export function Timeline({ moments }: { moments: Moment[] }): VNode {
     lanes.set(key, [...(lanes.get(key) ?? []), moment]);
   }
   return (
-    <Card title="Timeline" aside={<Choices name="window" label="Range of time" choices={Object.keys(WINDOWS)} />}>
+    <Card title="Timeline" aside={<Choices name="window" label="Time range" choices={Object.keys(WINDOWS)} />}>
       <div class="timeline">
         {[...lanes]
           .sort(([one], [other]) => one.localeCompare(other))
@@ -47,8 +47,8 @@ export function Happenings({ moments }: { moments: Moment[] }): VNode {
     .slice(-SENTENCES_MAX)
     .reverse();
   return (
-    <Card title="What happened">
-      {told.length === 0 && <Empty>Nothing has happened yet. Kill the leader to see an election.</Empty>}
+    <Card title="Events">
+      {told.length === 0 && <Empty>No events yet. Kill the leader to see an election.</Empty>}
       <ul class="rows events">
         {told.map((moment) => (
           <li key={`${moment.Time} ${moment.Text}`}>

@@ -12,9 +12,9 @@ import { Named, Table } from "../ui/Table";
 type Role = Schema["UserRole"];
 
 const ROLES: Record<Role, string> = {
-  viewer: "Sees the cluster, but no secret, token, log or value of a variable.",
-  deployer: "Manages the named stacks, with their logs and terminals, and reaches nothing else.",
-  admin: "May do everything, which includes acting as root on every node.",
+  viewer: "Read-only access, excluding secrets, tokens, logs and the values of environment variables.",
+  deployer: "Can manage only the listed stacks, including their logs and terminals.",
+  admin: "Full access, equivalent to root on every node.",
 };
 const KINDS: Record<Schema["TokenKind"], string> = { api: "API token", link: "Link", session: "Session", code: "Code" };
 const DAY_NANOS = 86_400e9;
@@ -29,7 +29,7 @@ export function Users(): VNode {
   return (
     <Page
       title="Users"
-      about="A daemon's socket and client certificates are admins without being listed here."
+      about="Anyone who connects through the daemon socket or with a client certificate is an admin, and is not listed here."
       actions={
         <Action label="Add a user" kind="primary" isOffered={useRights().isAdmin}>
           <UserForm />
@@ -48,7 +48,9 @@ function UserList(): VNode {
       {(users) => (
         <div class="card">
           {users.length === 0 ? (
-            <Empty>There are no users. Add one to give a colleague a look, or a CI job one stack.</Empty>
+            <Empty>
+              There are no users. Add one to give a colleague read-only access, or to let a CI job deploy a stack.
+            </Empty>
           ) : (
             <Table
               rows={users.toSorted((one, other) => (one.Spec?.Name ?? "").localeCompare(other.Spec?.Name ?? ""))}
@@ -61,7 +63,7 @@ function UserList(): VNode {
                   style: "wide",
                   cell: ({ Spec }) => Spec?.Stacks?.join(", ") || (Spec?.Role === "deployer" ? "None" : "All"),
                 },
-                { title: "Shared with them", style: "wide", cell: ({ Spec }) => sharesOf(Spec).join(", ") || "–" },
+                { title: "Shared resources", style: "wide", cell: ({ Spec }) => sharesOf(Spec).join(", ") || "–" },
                 { title: "Single sign-on", style: "wide", cell: ({ Spec }) => peopleOf(Spec).join(", ") || "–" },
                 { title: "Actions", style: "buttons", cell: (user) => <UserActions user={user} /> },
               ]}
@@ -90,7 +92,7 @@ function UserActions({ user }: { user: Schema["User"] }): VNode {
           run={() => call("delete", "/skein/v1/users/{id}", { id: user.ID })}
           done={`Removed ${name}.`}
         >
-          <p>The user's tokens and sessions end at once. The user's stacks keep running.</p>
+          <p>This immediately revokes the user's tokens and sessions. Their stacks keep running.</p>
         </Form>
       </Action>
     </div>
@@ -158,30 +160,30 @@ function UserForm(props: { user?: Schema["User"] }): VNode {
           value={stackText}
           onChange={setStacks}
           isOptional={role === "viewer"}
-          hint={`Names, separated by spaces.${role === "viewer" ? " Without any, a viewer sees all." : ""}`}
+          hint={`Names, separated by spaces.${role === "viewer" ? " Leave empty to allow all stacks." : ""}`}
         />
       )}
       {role === "deployer" && (
         <Field
-          label="Shared with them"
+          label="Shared resources"
           value={shareText}
           onChange={setShares}
           isOptional
-          hint="What their services may use besides, such as network:database or host:shop.example.com."
+          hint="Resources outside their stacks that this user may use, such as network:database or host:shop.example.com."
         />
       )}
       {hasSignOn && (
         <>
           <Field
-            label="Groups that sign in"
+            label="SSO groups"
             type="lines"
             value={groupText}
             onChange={setGroups}
             isOptional
-            hint="Groups at the provider, one a line."
+            hint="Identity provider groups whose members can sign in as this user, one per line."
           />
           <Field
-            label="Addresses that sign in"
+            label="SSO email addresses"
             value={emailText}
             onChange={setEmails}
             isOptional
@@ -207,8 +209,8 @@ function TokenForm({ user }: { user: string }): VNode {
     const show = (
       <>
         <p>
-          Copy the token now: the cluster keeps only its hash. It logs in to this page, and works in the variable
-          SKEIN_TOKEN.
+          Copy the token now: the cluster keeps only its hash. Use it to log in to the dashboard, or set it in the
+          SKEIN_TOKEN environment variable.
         </p>
         <Command text={made.Token ?? ""} label="the token" />
       </>
@@ -228,7 +230,7 @@ function TokenForm({ user }: { user: string }): VNode {
       )}
       run={run}
     >
-      <Field label="What it is for" value={description} onChange={setDescription} isOptional />
+      <Field label="Description" value={description} onChange={setDescription} isOptional />
       <Field
         label="Expires after"
         value={days}
@@ -278,7 +280,9 @@ function TokenList(): VNode {
                       run={() => call("delete", "/skein/v1/tokens/{id}", { id })}
                       done="Revoked the token."
                     >
-                      <p>It ends at once, with its open streams and the sessions that were made with it.</p>
+                      <p>
+                        The token stops working immediately. Streams and sessions that were opened with it are closed.
+                      </p>
                     </Form>
                   </Action>
                 ),

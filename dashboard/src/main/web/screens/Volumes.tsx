@@ -16,7 +16,7 @@ type Job = Schema["VolumeJobStatus"];
 
 export function Volumes(): VNode {
   return (
-    <Page title="Volumes" about="The data on each node, with its standbys, moves, backups and restores.">
+    <Page title="Volumes" about="Volumes on all nodes, with their standbys, moves, backups and restores.">
       <Tabs tabs={{ volumes: () => <Stored />, jobs: () => <Jobs /> }} />
     </Page>
   );
@@ -39,7 +39,7 @@ function Stored(): VNode {
             <div class="card">
               {Volumes.length === 0 ? (
                 <Empty>
-                  No node has a volume.
+                  There are no volumes.
                   <Command text="skein service update --mount-add source=data,target=/data web" />
                 </Empty>
               ) : (
@@ -68,7 +68,7 @@ function Stored(): VNode {
 function statusOf({ Status, Retired }: Volume): string | undefined {
   if (Retired === undefined) return Status;
   const until = Date.parse(Retired.ExpiresAt ?? "");
-  return `old copy, kept until ${until ? `${date(until)} ${clock(until)}` : "you discard it"}`;
+  return `retained copy, kept until ${until ? `${date(until)} ${clock(until)}` : "you discard it"}`;
 }
 
 function LastBackup({ volume: { LastBackup: time, BackupProblem, Retired } }: { volume: Volume }): VNode {
@@ -90,7 +90,7 @@ function Standby({ volume: { Standby: standby } }: { volume: Volume }): VNode {
   return (
     <>
       {Problem && <Status condition="degraded" text="needs attention" />}{" "}
-      {Node ? `${Node}, ${Round ? ageOf(age) : "no copy yet"}` : !Problem && <span class="faint">None</span>}
+      {Node ? `${Node}, ${Round ? ageOf(age) : "not synced yet"}` : !Problem && <span class="faint">None</span>}
       {Problem && <small>{sentence(Problem)}</small>}
     </>
   );
@@ -108,9 +108,12 @@ function VolumeActions({ volume }: { volume: Volume }): VNode {
           title={`Back up ${name}?`}
           command={command("volume", "backup", "--node", Node, name)}
           run={() => call("post", "/skein/v1/volumes/{name}/backup", { name }, { Node: NodeID })}
-          done="The backup has begun."
+          done="Backup started."
         >
-          <p>The service's settings choose the repository and the consistency. Without them, its tasks are frozen.</p>
+          <p>
+            The backup uses the repository and consistency mode configured for the service. By default, Skein freezes
+            its tasks to get a consistent copy.
+          </p>
         </Form>
       </Action>
       <Action label="Restore" subject={subject} kind="danger" isOffered={isOffered}>
@@ -133,11 +136,11 @@ function Failover({ volume: { Name: name, Node, NodeID, Standby: standby } }: { 
       title={`Fail over ${name} from ${Node}?`}
       command={command("volume", "failover", "--from", Node, name)}
       run={() => call("post", "/skein/v1/volumes/{name}/failover", { name }, { From: NodeID })}
-      done="The failover has begun."
+      done="Failover started."
     >
       <p>
-        The replica starts on {standby?.Node} with the standby, which is {ageOf(standby?.Age)}. It loses what it wrote
-        after {date(instant)} {clock(instant)}. Those writes stay in an old copy on {Node}.
+        The replica starts on {standby?.Node} from the standby, which is {ageOf(standby?.Age)}. It loses all writes made
+        after {date(instant)} {clock(instant)}. Those writes remain in a retained copy on {Node}.
       </p>
     </Form>
   );
@@ -153,12 +156,10 @@ function Move({ volume: { Name: name, Node, NodeID } }: { volume: Volume }): VNo
       title={`Move ${name} from ${Node}`}
       command={command("volume", "move", "--from", Node, "--to", to, name)}
       run={() => call("post", "/skein/v1/volumes/{name}/move", { name }, { From: NodeID, To: to })}
-      done="The move has begun."
+      done="Move started."
     >
-      <p>
-        The data is copied while the replicas run. They then stop for the rest of the copy, and start on the new node.
-      </p>
-      <Field label="To node" value={to} onChange={setChosen} options={others} />
+      <p>The data is copied while the replicas run. They then stop for a final sync, and start on the new node.</p>
+      <Field label="Target node" value={to} onChange={setChosen} options={others} />
     </Form>
   );
 }
@@ -171,7 +172,7 @@ function Jobs(): VNode {
       {({ Jobs = [] }) => (
         <div class="card">
           {Jobs.length === 0 ? (
-            <Empty>No volume was moved, backed up or restored lately, and no machine has migrated.</Empty>
+            <Empty>No recent volume moves, backups, restores or VM migrations.</Empty>
           ) : (
             <FirstRows
               rows={Jobs}
@@ -188,7 +189,7 @@ function Jobs(): VNode {
                 },
                 { title: "Nodes", cell: (row) => [...new Set([row.Source, row.Target])].filter(Boolean).join(" to ") },
                 { title: "State", cell: (row) => <Phase row={row} /> },
-                { title: "Begun", style: "number wide", cell: (row) => <Age time={row.Job?.CreatedAt} /> },
+                { title: "Started", style: "number wide", cell: (row) => <Age time={row.Job?.CreatedAt} /> },
                 isAdmin && { title: "Actions", style: "buttons", cell: (row) => <Cancel row={row} /> },
               ]}
             />
@@ -206,7 +207,7 @@ export function Phase({ row: { Job, Progress, RoundAge } }: { row: Job }): VNode
   const phase = Job?.Phase;
   if (Job?.Type === "standby" && Job.Round && phase !== "done") {
     const { Freeze = 0, SentBytes = 0 } = Job.Round;
-    const last = `The last round froze for ${number(Freeze / 1e6)} ms and sent ${bytes(SentBytes)}.`;
+    const last = `The last sync froze the replica for ${number(Freeze / 1e6)} ms and sent ${bytes(SentBytes)}.`;
     return (
       <>
         {ageOf(RoundAge)}
@@ -229,20 +230,20 @@ function Cancel({ row: { Job } }: { row: Job }): VNode {
   const id = Job?.ID ?? "";
   return (
     <Action
-      label="Undo"
+      label="Abort"
       subject={`job ${id}`}
       isOffered={Job?.Type !== "standby" && ["copying", "stopping", "finishing"].includes(Job?.Phase ?? "")}
     >
       <Form
-        title={`Undo the ${typeOf(Job)}?`}
+        title={`Abort the ${typeOf(Job)}?`}
         command={command("volume", "cancel", id)}
         run={() => call("post", "/skein/v1/volume-jobs/{id}/cancel", { id })}
-        done="The job is cancelled."
+        done="Job aborted."
       >
         <p>
           {Job?.Type === "migration"
-            ? "The machine keeps running on its present node."
-            : "The volumes stay as they were, and stopped replicas start again."}
+            ? "The VM keeps running on its current node."
+            : "The volumes are left unchanged, and stopped replicas start again."}
         </p>
       </Form>
     </Action>

@@ -14,7 +14,7 @@ export function WeakPoints({ stack }: { stack: string }): VNode {
   const live = useWatch("/skein/v1/stacks/{name}/weak-points", { name: stack }, { everySeconds: 5 });
   const hasLines = live.data?.some(({ Compose }) => Compose.length > 0);
   return (
-    <Card title="Single points of failure" aside={hasLines && <small>With settings for the Compose file</small>}>
+    <Card title="Single points of failure" aside={hasLines && <small>With suggested Compose settings</small>}>
       {live.failure && !live.data ? (
         <Empty>{whyUnlisted(live.failure)}</Empty>
       ) : (
@@ -30,18 +30,18 @@ function Findings({ stack, points }: { stack: string; points: Schema["WeakPoint"
   const folded = points.slice(UNFOLDED_MAX);
   return (
     <ul class="rows problems weak-points">
-      {points.length === 0 && <li>The cluster's state shows no single point of failure in this stack.</li>}
+      {points.length === 0 && <li>No single points of failure detected in this stack.</li>}
       {points.slice(0, UNFOLDED_MAX).map(entry)}
       {folded.length > 0 && (
         <li>
           <details>
-            <summary>{count(folded.length, "more point")}</summary>
+            <summary>{count(folded.length, "more weak point")}</summary>
             <ul class="rows">{folded.map(entry)}</ul>
           </details>
         </li>
       )}
       <li>
-        <Advice text={`To measure what each failure costs, run "${command("chaos", "drill", stack)}".`} />
+        <Advice text={`To measure the impact of each failure, run "${command("chaos", "drill", stack)}".`} />
       </li>
     </ul>
   );

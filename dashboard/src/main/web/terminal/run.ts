@@ -58,9 +58,6 @@ export async function runInTerminal(
     );
   });
   const { ExitCode } = await call("get", "/exec/{id}/json", { id });
-  const end =
-    program === "serial"
-      ? "The console has closed"
-      : `The program has ended with the exit code ${ExitCode ?? "unknown"}`;
+  const end = program === "serial" ? "The console has closed" : `The command exited with code ${ExitCode ?? "unknown"}`;
   if (!signal.aborted) terminal.write(`\r\n[${end}.]\x1b[?25l`);
 }

@@ -36,5 +36,5 @@ export function stopsRoute(problems: { Condition?: string; Kind?: string }[]): b
 /** Why a stack's screen has no weak points to show. A manager of an older release does not know their route. */
 export const whyUnlisted = ({ status, message }: { status: number; message: string }): string =>
   status === 404 && message === "page not found"
-    ? "This manager's release is too old to list them."
+    ? "The Skein version on this manager is too old to list weak points."
     : sentence(message);

@@ -23,7 +23,7 @@ interface ActionProps {
 /** Escape discards a text of several lines only if the user agrees. */
 function keepText(event: KeyboardEvent): void {
   const dialog = event.currentTarget as HTMLDialogElement;
-  if (event.key === "Escape" && dialog.querySelector("[data-unsaved]") && !window.confirm("Discard the text?")) {
+  if (event.key === "Escape" && dialog.querySelector("[data-unsaved]") && !window.confirm("Discard your changes?")) {
     event.preventDefault();
   }
 }
@@ -121,7 +121,7 @@ export function Form(props: FormProps): VNode {
       {asks && confirm && <Field label={`Type ${confirm} to confirm`} value={typed} onChange={setTyped} />}
       {command && !outcome && (
         <div class="same">
-          <span>The same on the command line</span>
+          <span>Equivalent command</span>
           <Command text={command} />
         </div>
       )}

@@ -85,16 +85,14 @@ export function Charts({
   const range = RANGES[useChoice("range", RANGE_NAMES)];
   const live = useWatch("/skein/v1/usage", { ...of, range }, { everySeconds: 10 });
   return (
-    <Card title="Usage" aside={<Choices name="range" label="Range of time" choices={RANGE_NAMES} />}>
+    <Card title="Usage" aside={<Choices name="range" label="Time range" choices={RANGE_NAMES} />}>
       <Loaded live={live} isPart>
         {(history) => {
           const plots = PLOTS.filter(({ lines }) => lines.some(([measure]) => history[measure].length > 0));
           return (
             <>
               <Warnings texts={history.Warning ? [history.Warning] : []} />
-              {plots.length === 0 && (
-                <Empty>Nothing was measured in this range. Running tasks report every 10 seconds.</Empty>
-              )}
+              {plots.length === 0 && <Empty>No data in this time range. Usage is recorded every 10 seconds.</Empty>}
               <div class="charts">
                 {plots.slice(0, limit).map((plot) => (
                   <Chart key={plot.title} plot={plot} history={history} />

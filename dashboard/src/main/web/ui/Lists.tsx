@@ -35,7 +35,7 @@ export function Progress({ rollout, isNamed }: { rollout: Schema["Rollout"]; isN
           {number(Done)} of {number(Total)} tasks
           {StartedAt && (
             <>
-              , began <Age time={StartedAt} />
+              , started <Age time={StartedAt} />
             </>
           )}
         </span>
@@ -50,7 +50,7 @@ export function Events({ events, limit = 20 }: { events: Schema["EventRow"][]; l
   const unstated = useUnstated();
   return (
     <Card title="Recent events">
-      {events.length === 0 && <Empty>Nothing has happened since this leader was elected.</Empty>}
+      {events.length === 0 && <Empty>No events since the last leader election.</Empty>}
       <ul class="rows events">
         {events.slice(0, limit).map(({ Time, Kind, Name, Text, Condition }) => (
           <li key={`${Time} ${Name} ${Text}`}>
@@ -74,7 +74,7 @@ export function Facts(props: {
 }): VNode {
   return (
     <Card title={props.title} aside={props.aside}>
-      {props.facts.length === 0 && <Empty>There are none.</Empty>}
+      {props.facts.length === 0 && <Empty>None.</Empty>}
       <dl class="facts">
         {props.facts.map(({ Name, Values }) => (
           <div key={Name}>
@@ -108,7 +108,7 @@ export function Differences({ changes }: { changes: Schema["FieldChange"][] }): 
 export function StackChanges({ changes }: { changes: Schema["StackChange"][] }): VNode {
   return (
     <ul class="changes">
-      {changes.length === 0 && <li class="faint">No object differs.</li>}
+      {changes.length === 0 && <li class="faint">No changes.</li>}
       {changes.map(({ Action = "update", Kind, Name, Fields = [], ReplacedCount }) => (
         <li key={`${Kind} ${Name}`}>
           {capital(Action)} {Kind} <strong>{Name}</strong>

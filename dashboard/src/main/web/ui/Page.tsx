@@ -96,8 +96,8 @@ export function Notice(props: { condition: Condition; isSticky?: boolean; childr
 export const Empty = ({ children }: { children: ComponentChildren }): VNode => <div class="empty">{children}</div>;
 
 const ADVICE: Record<number, string> = {
-  403: "An admin can give you another role.",
-  404: "It may have been removed, or your role may not see it.",
+  403: "Ask an admin for access.",
+  404: "It may have been removed, or you may not have permission to view it.",
 };
 
 /** Shows live data, or says why there is none. With `isPart`, the screen around it tells of stale data. */
@@ -108,7 +108,7 @@ export function Loaded<T>(props: { live: Live<T>; isPart?: boolean; children(dat
       <>
         {failure && !props.isPart && (
           <Notice condition="degraded" isSticky>
-            <strong>This data is stale.</strong> {sentence(failure.message)} The page keeps trying.
+            <strong>This data is stale.</strong> {sentence(failure.message)} Retrying automatically.
           </Notice>
         )}
         {props.children(data)}
@@ -128,7 +128,7 @@ export function Loaded<T>(props: { live: Live<T>; isPart?: boolean; children(dat
 export function Refusal({ failure }: { failure: Failure }): VNode {
   return (
     <Notice condition={isPassing(failure) ? "degraded" : "failing"}>
-      {sentence(failure.message)} {isPassing(failure) ? "The page keeps trying." : ADVICE[failure.status]}
+      {sentence(failure.message)} {isPassing(failure) ? "Retrying automatically." : ADVICE[failure.status]}
     </Notice>
   );
 }
@@ -142,7 +142,7 @@ export function Command({ text, label = "the command" }: { text: string; label?:
         setCopied(text);
         toast(`Copied ${label}.`);
       },
-      () => toast("The browser refused to copy. Select the text instead.", "degraded"),
+      () => toast("The browser blocked clipboard access. Copy the text manually.", "degraded"),
     );
   return (
     <div class="command">

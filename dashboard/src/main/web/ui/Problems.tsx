@@ -22,7 +22,7 @@ interface ProblemsProps {
 
 export function WhatIsWrong({ aside, ...list }: ProblemsProps & { aside?: ComponentChildren }): VNode | null {
   return list.problems.length === 0 ? null : (
-    <Card title="What is wrong" aside={aside}>
+    <Card title="Problems" aside={aside}>
       <Problems {...list} />
     </Card>
   );
@@ -33,12 +33,12 @@ export function Problems({ problems, below, ...shared }: ProblemsProps): VNode {
     <ul class="rows problems">
       {grouped(problems).map(({ cause, consequences }, index) => (
         <Entry key={cause.ID || cause.Text} problem={cause} {...shared}>
-          {cause.CausedBy && <p>It follows from the problem {cause.CausedBy}.</p>}
+          {cause.CausedBy && <p>Caused by the problem {cause.CausedBy}.</p>}
           {below?.(cause, index)}
           {consequences.length > 0 && (
             <details>
               <summary>
-                {count(consequences.length, "consequence")}: {named(consequences)}
+                {count(consequences.length, "resulting problem")}: {named(consequences)}
               </summary>
               <ul class="rows">
                 {consequences.map((problem) => (
@@ -73,7 +73,7 @@ function Entry(
             {Kind}
             {Since && (
               <>
-                {" · began "}
+                {" · started "}
                 <Age time={Since} />
               </>
             )}

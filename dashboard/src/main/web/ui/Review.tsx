@@ -40,7 +40,7 @@ export function Review<Preview>({ preview, show, isEmpty, run, children, ...form
   );
   if (isFirst) {
     return (
-      <Form key="fields" title={form.title} next="Show the difference" run={ask}>
+      <Form key="fields" title={form.title} next="Preview changes" run={ask}>
         {body}
       </Form>
     );

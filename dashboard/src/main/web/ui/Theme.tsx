@@ -16,7 +16,7 @@ function switchTheme(): void {
 }
 
 export function ThemeSwitch(): VNode {
-  const label = "Switch between light and dark";
+  const label = "Toggle dark mode";
   return (
     <button type="button" class="plain" aria-label={label} title={label} onClick={switchTheme}>
       <Icon name="theme" />

@@ -46,11 +46,17 @@ final class UsageSample {
     if (cluster == null || reports.isEmpty()) {
       return values;
     }
+    var sharing =
+        reports.entrySet().stream()
+            .filter(each -> each.getValue().hasNode() && sharesMachine(state.node(each.getKey())))
+            .count();
     reports.forEach(
         (nodeId, report) -> {
           if (report.hasNode()) {
-            values.put(nodeId, withOwnLoad(state.node(nodeId), report));
-            add(values, cluster.getId(), node(report.getNode()));
+            var node = state.node(nodeId);
+            values.put(nodeId, withOwnLoad(node, report));
+            var reporters = sharesMachine(node) ? sharing : 1;
+            add(values, cluster.getId(), partOfTotal(report.getNode(), reporters));
           }
           for (var used : report.getTasksList()) {
             var task = state.task(used.getTaskId());
@@ -125,9 +131,23 @@ final class UsageSample {
     return withPart(sum, sum[CPUS] / count, (double) memory.getMax(), count);
   }
 
+  private static boolean sharesMachine(@Nullable Node node) {
+    return node != null && UsageMetric.sharesMachine(node);
+  }
+
+  /// Nodes on one machine all report its CPUs, memory and disks, so the total takes their average.
+  /// Network traffic is summed, because each node may have its own network namespace.
+  private static double[] partOfTotal(NodeUsage used, long reporters) {
+    var values = node(used);
+    for (var metric : new int[] {CPUS, MEMORY, READ, READ + 1}) {
+      values[metric] /= (double) reporters;
+    }
+    return values;
+  }
+
   private static double[] withOwnLoad(@Nullable Node node, NodeStats report) {
     var whole = Arrays.copyOf(node(report.getNode()), UsageRow.VALUES);
-    if (node != null && UsageMetric.sharesMachine(node)) {
+    if (sharesMachine(node)) {
       return withPart(whole, 0, 0, 1);
     }
     var cpus = whole[CPUS];

@@ -302,6 +302,37 @@ class UsageHistoryTest {
   }
 
   @Test
+  void theClusterTotalCountsASharedMachineOnce() {
+    for (var name : List.of("b", "c", "silent")) {
+      world.node(
+          name,
+          node -> {
+            node.getDescriptionBuilder()
+                .getEngineBuilder()
+                .putLabels(UsageMetric.SHARED_MACHINE_LABEL, "true");
+            return node;
+          });
+    }
+    var builder = NodeStats.newBuilder();
+    builder
+        .getNodeBuilder()
+        .setNanoCpus(2_000_000_000L)
+        .setMemoryBytes(100)
+        .setReadBytesPerSecond(10)
+        .setWrittenBytesPerSecond(20)
+        .setSentBytesPerSecond(3)
+        .setRequestsPerSecond(1);
+    var report = builder.build();
+    var reports = new HashMap<>(Map.of("b", report, "c", report));
+    reports.put("silent", NodeStats.getDefaultInstance());
+    assertThat(shown(reports, "b")).isEqualTo("2 100 10 20 0 3 1 0");
+    assertThat(shown(reports, "cluster")).isEqualTo("2 100 10 20 0 6 2 0");
+
+    reports.put("a", report);
+    assertThat(shown(reports, "cluster")).isEqualTo("4 200 20 40 0 9 3 0");
+  }
+
+  @Test
   void aDeployerReadsItsStacksAndTheMachinesButNoOtherService() throws Exception {
     world.create(inStack("idle", 0)).create(World.replicated("foreign", 0)).work();
     var store = manager("m");

@@ -3,9 +3,11 @@
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { setTimeout } from "node:timers/promises";
-import { launch, loaded, newTab, skein } from "./browser";
+import { launch, loaded, newTab, shows, skein } from "./browser";
 
 const BYTES_MAX = 200_000;
+/** Lets the load of starting the tasks and the browser scroll out of the charts. */
+const SETTLE_MS = 45_000;
 const [minutes = "", path = ""] = process.argv.slice(2);
 
 /** Sends between 10 and 50 requests a second, in slow waves. */
@@ -20,11 +22,16 @@ async function call(address: string, until: AbortSignal): Promise<void> {
 }
 
 async function photograph(): Promise<Buffer> {
-  await setTimeout(Number(minutes) * 60_000);
+  // Loading the dashboard keeps the CPUs busy, which every node would report in the picture.
   const page = await newTab(browser);
   await page.goto(await skein("dashboard", "--user", "alice"));
+  if (Number(minutes) < 15) await page.getByRole("link", { name: "5 min", exact: true }).click();
+  await page.mouse.move(0, 0);
+  await setTimeout(SETTLE_MS + Number(minutes) * 60_000);
   await page.locator("figure", { hasText: "Requests" }).locator("canvas").waitFor();
   await loaded(page);
+  await shows(page, /^No problems detected$/);
+  await page.locator(".meter .degraded").first().waitFor({ state: "detached" });
   return page.screenshot();
 }
 
@@ -33,7 +40,7 @@ try {
   await skein("stack", "deploy", "--compose-file", "src/test/browser/picture.yaml", "shop");
   await skein("user", "create", "--role", "admin", "alice");
   const address = await skein("node", "inspect", "--format", "{{.Status.Addr}}", "w1");
-  console.log(`Calling the services for ${minutes} min.`);
+  console.log(`Calling the services for ${minutes} min, plus ${SETTLE_MS / 1000} s to settle.`);
   const traffic = new AbortController();
   const [picture] = await Promise.all([photograph().finally(() => traffic.abort()), call(address, traffic.signal)]);
   assert(picture.length < BYTES_MAX, `the picture has ${picture.length} bytes, which is too much for the README`);

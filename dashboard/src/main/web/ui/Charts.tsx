@@ -62,6 +62,7 @@ const PLOTS: Plot[] = [
   },
 ];
 const RANGES: Record<string, string> = {
+  "5 min": "5m",
   "15 min": "15m",
   "1 hour": "1h",
   "6 hours": "6h",
@@ -70,6 +71,7 @@ const RANGES: Record<string, string> = {
   "5 weeks": "840h",
 };
 const RANGE_NAMES = Object.keys(RANGES);
+const DEFAULT_RANGE = "15 min";
 /** These colours read well in both themes. The second line is dashed as well. */
 const STROKES = ["#6b77ee", "#d9782d"];
 const AXIS = { stroke: "#7d8494", font: "11px system-ui", ticks: { show: false }, gap: 4 };
@@ -82,10 +84,13 @@ export function Charts({
   of: { service?: string; stack?: string; node?: string };
   limit?: number;
 }): VNode {
-  const range = RANGES[useChoice("range", RANGE_NAMES)];
+  const range = RANGES[useChoice("range", RANGE_NAMES, DEFAULT_RANGE)];
   const live = useWatch("/skein/v1/usage", { ...of, range }, { everySeconds: 10 });
   return (
-    <Card title="Usage" aside={<Choices name="range" label="Time range" choices={RANGE_NAMES} />}>
+    <Card
+      title="Usage"
+      aside={<Choices name="range" label="Time range" choices={RANGE_NAMES} preset={DEFAULT_RANGE} />}
+    >
       <Loaded live={live} isPart>
         {(history) => {
           const plots = PLOTS.filter(({ lines }) => lines.some(([measure]) => history[measure].length > 0));
@@ -174,7 +179,8 @@ function optionsOf(plot: Plot, width: number, onPoint: (step: number | null) => 
       {
         ...AXIS,
         size: 20,
-        space: 70,
+        // The shortest range gets a tick for each minute.
+        space: (_chart, _axis, from, to, pixels) => (to - from < 600 ? Math.max(40, pixels / 6) : 70),
         grid: { show: false },
         values: (_chart, times, _axis, _space, step) => times.map((time) => tick(time, step)),
       },

@@ -99,13 +99,18 @@ export function Search({ label, name = "search" }: { label: string; name?: strin
   );
 }
 
-/** Links that set one parameter of the URL. The first choice is the default. */
-export function Choices({ name, label, choices }: { name: string; label: string; choices: string[] }): VNode {
-  const chosen = useChoice(name, choices);
+/** Links that set one parameter of the URL. The default is `preset`, or else the first choice. */
+export function Choices(props: { name: string; label: string; choices: string[]; preset?: string }): VNode {
+  const { name, label, choices, preset = choices[0] } = props;
+  const chosen = useChoice(name, choices, preset);
   return (
     <nav class="choices" aria-label={label}>
-      {choices.map((choice, index) => (
-        <a key={choice} href={here({ [name]: index ? choice : "", offset: 0 })} aria-current={choice === chosen}>
+      {choices.map((choice) => (
+        <a
+          key={choice}
+          href={here({ [name]: choice === preset ? "" : choice, offset: 0 })}
+          aria-current={choice === chosen}
+        >
           {capital(choice)}
         </a>
       ))}
@@ -113,9 +118,9 @@ export function Choices({ name, label, choices }: { name: string; label: string;
   );
 }
 
-export function useChoice(name: string, choices: string[]): string {
+export function useChoice(name: string, choices: string[], preset = choices[0]): string {
   const value = useParam(name);
-  return choices.includes(value) ? value : (choices[0] ?? "");
+  return choices.includes(value) ? value : (preset ?? "");
 }
 
 export function useListQuery(): { search: string; sort: string; offset: string; limit: number; condition: string } {

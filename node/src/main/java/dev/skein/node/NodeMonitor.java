@@ -94,7 +94,7 @@ final class NodeMonitor implements DaemonMonitor {
     var info = node.info();
     metrics.gauge(
         "skein_node_info",
-        "Names this daemon; always 1.",
+        "Daemon identity and version; always 1.",
         1,
         "version",
         version,
@@ -107,14 +107,16 @@ final class NodeMonitor implements DaemonMonitor {
     for (var check : readiness()) {
       metrics.flag(
           "skein_node_check_ok",
-          "Whether a check of /readyz passes.",
+          "Whether the /readyz check passes.",
           check.problem() == null,
           "check",
           check.name());
     }
     var disk = options.dataRoot().toFile();
-    metrics.gauge("skein_disk_free_bytes", "Free space for the data root.", disk.getUsableSpace());
-    metrics.gauge("skein_disk_size_bytes", "Size of the data root's disk.", disk.getTotalSpace());
+    metrics.gauge(
+        "skein_disk_free_bytes", "Free disk space for the data root.", disk.getUsableSpace());
+    metrics.gauge(
+        "skein_disk_size_bytes", "Total disk space for the data root.", disk.getTotalSpace());
     audit.report(metrics);
     ProcessMetrics.report(metrics, OpenFiles.here().limit());
     var member = node.member();

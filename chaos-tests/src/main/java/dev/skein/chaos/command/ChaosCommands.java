@@ -38,24 +38,23 @@ public final class ChaosCommands implements CommandProvider {
         "Inject faults into a cluster and check its guarantees.",
         List.of(
             new Entry(
-                "doctor", "Show what this machine and the cluster allow", DoctorCommand::leaf),
-            new Entry("list", "List the faults", FaultListing::leaf),
+                "doctor",
+                "Check which fault-injection features are available",
+                DoctorCommand::leaf),
+            new Entry("list", "List faults", FaultListing::leaf),
             new Entry("explain", "Explain a fault", ChaosCommands::explain),
-            new Entry("drill", "Show what a stack survives", DrillCommand::leaf),
-            new Entry("lint", "Check the file of an experiment", ExperimentCommands::lint),
+            new Entry("drill", "Test which failures a stack survives", DrillCommand::leaf),
+            new Entry("lint", "Validate experiment files", ExperimentCommands::lint),
             new Entry("run", "Run an experiment", ExperimentCommands::run),
             new Entry("status", "Show the active faults", ChaosCommands::status),
-            new Entry("stop", "End the active faults", ChaosCommands::stop),
-            new Entry("report", "List the runs, or show one", ExperimentCommands::report),
-            new Entry("inject", "Inject a fault here; experiments run this", InjectCommand::leaf),
-            new Entry(
-                "exercise",
-                "Repair a cluster, and be judged by its state",
-                ExerciseCommands::group)));
+            new Entry("stop", "Stop the active faults", ChaosCommands::stop),
+            new Entry("report", "List runs, or show one", ExperimentCommands::report),
+            new Entry("inject", "Inject a fault on this node (internal)", InjectCommand::leaf),
+            new Entry("exercise", "Practice repairing a cluster", ExerciseCommands::group)));
   }
 
   private static Leaf explain() {
-    return Leaf.of("FAULT", "Explain a fault: what happens, what should, and its options.")
+    return Leaf.of("FAULT", "Describe a fault, its options and how the cluster should react.")
         .words(FaultListing.names())
         .examples("skein chaos explain partition.in")
         .does(
@@ -99,7 +98,8 @@ public final class ChaosCommands implements CommandProvider {
   }
 
   private static Leaf status() {
-    return Leaf.of("", "Show the faults that are in force in the local cluster, or that of --host.")
+    return Leaf.of(
+            "", "Show the active faults in the local cluster, or in the cluster given by --host.")
         .examples("skein chaos status", "skein --host tcp://10.0.0.1:2376 chaos status")
         .does(
             (context, arguments) -> {
@@ -164,9 +164,10 @@ public final class ChaosCommands implements CommandProvider {
   private static Leaf stop() {
     return Leaf.of(
             "--all",
-            "End all faults that are in force in the local cluster, or that of --host, and the run"
-                + " that injected them, from whatever terminal; and remove what it has made there.")
-        .flags(Flag.bool("all", "End all of them; nothing else can be ended yet"))
+            "Stop all active faults in the local cluster, or in the cluster given by"
+                + " --host. Also stop the run that injected them, even from another terminal,"
+                + " and remove the objects it created.")
+        .flags(Flag.bool("all", "Stop all faults (required)"))
         .examples("skein chaos stop --all", "skein --host tcp://10.0.0.1:2376 chaos stop --all")
         .does(
             (context, arguments) -> {

@@ -27,8 +27,9 @@ final class DoctorCommand {
   static Leaf leaf() {
     return Leaf.of(
             "",
-            "Show what this machine and the local cluster allow, and what to install for the rest;"
-                + " or what the cluster of --host allows, and on which nodes.")
+            "Check which fault-injection features this machine and the local cluster"
+                + " support, and show what to install for the others. With --host, check the"
+                + " nodes of that cluster.")
         .examples("skein chaos doctor", "skein --host tcp://10.0.0.1:2376 chaos doctor")
         .does(
             (context, arguments) -> {

@@ -38,22 +38,26 @@ final class DrillCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] STACK",
-            "Kill a task of each of a stack's services. Then stall, cut off, drain and kill each"
-                + " node that it uses, following the replicas that move. Show what each fault costs"
-                + " the visitors, and which line of the Compose file would mend that. It exits with"
-                + " 1 if the stack does not recover, loses a write of the ledger or exceeds"
-                + " --max-outage. With --host, only nodes with the label chaos.allowed may be hurt."
-                + " ^C ends all faults.")
+            "Test which failures a stack survives. The drill kills a task of each"
+                + " service. Then it stalls, disconnects, drains and kills each node that the"
+                + " stack uses, following replicas as they move. It reports the downtime of"
+                + " each fault and suggests a fix for the Compose file.\n\n"
+                + "The exit code is 1 if the stack does not recover, exceeds --max-outage, or"
+                + " loses a test write (see --probes). With --host, faults are injected only"
+                + " on nodes labeled chaos.allowed. Ctrl-C stops all faults.")
         .flags(
+            Flag.bool("dry-run", "Only list the single points of failure and planned faults"),
+            Flag.bool("print-plan", "Only print the drill as an experiment file"),
+            Flag.duration("max-outage", "Maximum downtime allowed per fault"),
+            Flag.string(
+                "probes",
+                "file",
+                "Read probes and a ledger (test writes to verify) from this file"),
             Flag.bool(
-                "dry-run", "List the single points of failure and the faults; inject nothing"),
-            Flag.bool("print-plan", "Print the drill as the file of an experiment; inject nothing"),
-            Flag.duration("max-outage", "How long a fault may leave visitors without an answer"),
-            Flag.string("probes", "file", "Take probes and a ledger from this file"),
-            Flag.bool(
-                "accept-data-loss", "Outside a local cluster, also hit tasks that write data"),
-            Flag.list("via", "host", "Ask this manager too, besides that of --host"),
-            Flag.string("report", "file", "Write a report as one HTML file"),
+                "accept-data-loss",
+                "Also target tasks that write data when the cluster is not local"),
+            Flag.list("via", "host", "Additional manager to contact besides --host"),
+            Flag.string("report", "file", "Write an HTML report to this file"),
             Flag.string("junit", "file", "Write the result as JUnit XML"))
         .examples(
             "skein chaos drill --dry-run shop",

@@ -32,7 +32,8 @@ import java.util.stream.Collectors;
 /// `skein chaos exercise …`
 final class ExerciseCommands {
 
-  private static final Flag SEED = Flag.uint("seed", "Give a whole class the same trouble");
+  private static final Flag SEED =
+      Flag.uint("seed", "Random seed; the same seed gives the same failure");
 
   /// Time for the cluster to recover from the previous exercise.
   private static final Duration HEALTHY_WITHIN = Duration.ofSeconds(20);
@@ -41,21 +42,23 @@ final class ExerciseCommands {
 
   static Command group() {
     return new Group(
-        "Something goes wrong in the local cluster, and you repair it.",
+        "Practice repairing failures in the local cluster.",
         List.of(
-            new Entry("list", "List the exercises", ExerciseCommands::list),
+            new Entry("list", "List exercises", ExerciseCommands::list),
             new Entry("start", "Start an exercise", ExerciseCommands::start),
             new Entry("hint", "Show the next hint", ExerciseCommands::hint),
-            new Entry("submit", "Predict; or end the exercise and be judged", SubmitCommand::leaf),
-            new Entry("score", "List the scores", ExerciseCommands::score),
+            new Entry("submit", "Submit a prediction, or finish the exercise", SubmitCommand::leaf),
+            new Entry("score", "List scores", ExerciseCommands::score),
             new Entry(
-                "proctor", "Watch an exercise; 'start' runs this", ExerciseCommands::proctor)));
+                "proctor",
+                "Run an exercise in the background (internal)",
+                ExerciseCommands::proctor)));
   }
 
   private static Leaf list() {
-    return Leaf.of("[OPTIONS]", "List the exercises, with the best scores.")
+    return Leaf.of("[OPTIONS]", "List exercises, with the best scores.")
         .flags(
-            Flag.string("format", "string", "Format: table, json, raw or a template"),
+            Flag.string("format", "string", "Output format: table, json, raw or a template"),
             Flag.bool("quiet", 'q', "Print only names"))
         .examples("skein chaos exercise list")
         .does(
@@ -100,8 +103,8 @@ final class ExerciseCommands {
   private static Leaf start() {
     return Leaf.of(
             "[OPTIONS] EXERCISE|FILE",
-            "Start an exercise in the local cluster. The trouble begins some seconds after you have"
-                + " written a prediction, or after a minute and a half without one.")
+            "Start an exercise in the local cluster. The failure begins a few seconds"
+                + " after you submit a prediction, or after 90 seconds if you submit none.")
         .words(ExerciseReader.NAMES.toArray(String[]::new))
         .flags(SEED)
         .examples(
@@ -184,7 +187,7 @@ final class ExerciseCommands {
   }
 
   private static Leaf hint() {
-    return Leaf.of("", "Show the next hint of the exercise that is under way. It costs nothing.")
+    return Leaf.of("", "Show the next hint for the current exercise. Hints cost no points.")
         .examples("skein chaos exercise hint")
         .does(
             (context, arguments) -> {
@@ -201,9 +204,9 @@ final class ExerciseCommands {
   }
 
   private static Leaf score() {
-    return Leaf.of("[OPTIONS]", "List the scores, the latest last.")
+    return Leaf.of("[OPTIONS]", "List scores, oldest first.")
         .flags(
-            Flag.string("format", "string", "Format: table, json, raw or a template"),
+            Flag.string("format", "string", "Output format: table, json, raw or a template"),
             Flag.bool("quiet", 'q', "Print only the points"))
         .examples("skein chaos exercise score", "skein chaos exercise score --format json")
         .does(
@@ -228,7 +231,10 @@ final class ExerciseCommands {
   }
 
   private static Leaf proctor() {
-    return Leaf.of("", "Play the customers of the exercise that is under way, and its trouble.")
+    return Leaf.of(
+            "",
+            "Simulate the clients and the failure of the current exercise. 'start' runs"
+                + " this command for you.")
         .does(
             (context, arguments) -> {
               var directory = ClusterSelector.directory(context);

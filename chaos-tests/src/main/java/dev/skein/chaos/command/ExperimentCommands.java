@@ -34,7 +34,7 @@ final class ExperimentCommands {
   private ExperimentCommands() {}
 
   static Leaf lint() {
-    return Leaf.of("FILE [FILE...]", "Check the files of experiments, without a cluster.")
+    return Leaf.of("FILE [FILE...]", "Validate experiment files. No cluster is needed.")
         .arguments(1, 100)
         .examples("skein chaos lint leader-dies.yaml")
         .does(
@@ -80,14 +80,15 @@ final class ExperimentCommands {
   static Leaf run() {
     return Leaf.of(
             "[OPTIONS] FILE",
-            "Run an experiment against the local cluster, or against the one that --host names,"
-                + " where only nodes that carry the label chaos.allowed may be hurt. It ends with 0"
-                + " only if everything that was looked at held. ^C ends all faults.")
+            "Run an experiment against the local cluster, or the cluster given by"
+                + " --host. With --host, faults are injected only on nodes labeled"
+                + " chaos.allowed. The exit code is 0 only if all checks pass. Ctrl-C stops"
+                + " all faults.")
         .flags(
-            Flag.bool("dry-run", "Show what would be done, and do nothing"),
-            Flag.uint("seed", "Use this seed and not the file's"),
-            Flag.list("via", "host", "Ask this manager too, besides that of --host"),
-            Flag.string("report", "file", "Write a report as one HTML file"))
+            Flag.bool("dry-run", "Show the plan without running it"),
+            Flag.uint("seed", "Override the random seed in the file"),
+            Flag.list("via", "host", "Additional manager to contact besides --host"),
+            Flag.string("report", "file", "Write an HTML report to this file"))
         .examples(
             "skein chaos run leader-dies.yaml",
             "skein chaos run --dry-run leader-dies.yaml",
@@ -164,13 +165,13 @@ final class ExperimentCommands {
   static Leaf report() {
     return Leaf.of(
             "[OPTIONS] [RUN]",
-            "List the runs, the latest last: those of the local cluster, or with --host those of"
-                + " all others; or show one, on the terminal or as one HTML file that needs no"
-                + " network.")
+            "List the experiment runs on the local cluster, oldest first. With --host,"
+                + " list the runs on all other clusters. With RUN, show one run in the"
+                + " terminal or as a self-contained HTML file.")
         .flags(
-            Flag.string("html", "file", "Write the run as an HTML file"),
-            Flag.string("format", "string", "Format: table, json, raw or a template"),
-            Flag.bool("quiet", 'q', "Print only ids"))
+            Flag.string("html", "file", "Write an HTML report to this file"),
+            Flag.string("format", "string", "Output format: table, json, raw or a template"),
+            Flag.bool("quiet", 'q', "Print only IDs"))
         .examples(
             "skein chaos report",
             "skein chaos report 20260102-150405-leader-dies",

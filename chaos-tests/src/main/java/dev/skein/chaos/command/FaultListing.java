@@ -17,7 +17,7 @@ final class FaultListing {
   static Leaf leaf() {
     return Leaf.of("[OPTIONS]", "List all faults, and which of them the cluster supports.")
         .flags(
-            Flag.string("format", "string", "Format: table, json, raw or a template"),
+            Flag.string("format", "string", "Output format: table, json, raw or a template"),
             Flag.bool("quiet", 'q', "Print only names"))
         .examples("skein chaos list", "skein chaos list --format '{{.Name}}: {{.Summary}}'")
         .does(

@@ -39,17 +39,19 @@ final class InjectCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] FAULT",
-            "Inject a fault into the node that this runs on as a task, hold it and undo it. An"
-                + " experiment on a cluster that is named by --host runs it; it is no command for"
-                + " people.")
+            "Inject a fault on the node that runs this command as a task, then undo it."
+                + " Experiments with --host use this command internally.")
         .words(FaultListing.names())
         .flags(
-            Flag.string("once", "name", "Do nothing if this was done under that name"),
+            Flag.string(
+                "once", "name", "Skip the fault if it was already injected under this name"),
             Flag.string("for", "duration", "How long the fault lasts"),
-            Flag.string("deadman", "duration", "When it undoes itself at the latest"),
-            Flag.uint("seed", "Of what the fault leaves to chance"),
-            Flag.list("set", "option=value", "An option of the fault"),
-            Flag.list("other", "name,role,address", "Another node: m1,manager,10.0.0.1"))
+            Flag.string(
+                "deadman", "duration", "Timeout after which the fault is undone automatically"),
+            Flag.uint("seed", "Random seed for the fault"),
+            Flag.list("set", "option=value", "Set a fault option"),
+            Flag.list(
+                "other", "name,role,address", "Describe another node, such as m1,manager,10.0.0.1"))
         .examples("skein chaos inject --once fault-1 --for 10s pause")
         .does(InjectCommand::run);
   }

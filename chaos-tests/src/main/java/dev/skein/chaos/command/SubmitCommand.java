@@ -30,7 +30,10 @@ final class SubmitCommand {
 
   private static final Flag PREDICT =
       Flag.of(
-          "predict", "number", "Write a prediction down, before the trouble", SubmitCommand::read);
+          "predict",
+          "number",
+          "Record a prediction before the failure begins",
+          SubmitCommand::read);
 
   /// Time for dead nodes to start, join and report again.
   private static final Duration HEALTHY_WITHIN = Duration.ofSeconds(30);
@@ -44,13 +47,13 @@ final class SubmitCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS]",
-            "Write your prediction down; or, once the trouble is repaired, end the exercise. The"
-                + " cluster's real state decides. If something is left to be done, it says what,"
-                + " and the exercise goes on.")
+            "Submit a prediction, or finish the exercise after your repair. Skein checks"
+                + " the cluster state. If the repair is incomplete, it shows what remains and"
+                + " the exercise continues.")
         .flags(
             PREDICT,
-            Flag.string("diagnosis", "answer", "What you found out: a letter, or a node"),
-            Flag.bool("give-up", "End it although the goal is not reached"))
+            Flag.string("diagnosis", "answer", "Your diagnosis: an answer letter or a node name"),
+            Flag.bool("give-up", "End the exercise without reaching its goal"))
         .examples(
             "skein chaos exercise submit --predict 3",
             "skein chaos exercise submit --diagnosis m2",

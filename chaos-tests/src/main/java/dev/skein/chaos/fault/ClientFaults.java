@@ -14,11 +14,11 @@ final class ClientFaults {
     return List.of(
         new Fault(
                 "mesh.full",
-                "Clients hold all connections that a published port gives",
-                "Idle connections to the port at this node, as many as there can be. The daemon"
-                    + " keeps enough of its files for itself: further clients of this port are"
-                    + " refused at once, while its other ports, the API and the managers' log work"
-                    + " on.",
+                "Clients exhaust the connections of a published port",
+                "Opens as many idle connections as possible to the port on this node. The"
+                    + " daemon reserves file descriptors for its own use, so it immediately"
+                    + " rejects new clients of this port while other ports, the API and the Raft"
+                    + " log keep working.",
                 List.of(),
                 true,
                 List.of(

@@ -36,19 +36,18 @@ final class ClockFaults {
         new Fault(
             "clock.offset",
             "The node's clock is wrong",
-            "The time of day jumps by an offset and jumps back at the end. Nothing may expire all"
-                + " at once, no task may be taken for dead, and no order of events may come from"
-                + " clocks of different machines.",
+            "Shifts the wall clock by an offset, and restores it when the fault ends."
+                + " This must not cause mass expiry or mark tasks as dead, and event order"
+                + " must not depend on the clocks of different machines.",
             List.of(FaultRequirement.CLOCK),
             true,
             List.of(BY),
             ClockFaults::offset),
         new Fault(
             "clock.jump",
-            "The node's clock jumps again and again",
-            "The time of day jumps ahead, back past the true one, and to the true one, over and"
-                + " over. Durations must not be taken from it: nothing that waits may wait for an"
-                + " hour or end at once, and no node may be given up.",
+            "The node's clock jumps repeatedly",
+            "Repeatedly sets the wall clock ahead, behind, and back to the correct time."
+                + " Timers must not fire early or late, and no node may be marked as down.",
             List.of(FaultRequirement.CLOCK),
             true,
             List.of(

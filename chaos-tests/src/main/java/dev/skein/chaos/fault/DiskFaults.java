@@ -37,22 +37,24 @@ final class DiskFaults {
         Fault.of(
             "disk.full",
             "The node's disk is full",
-            "All free space of the node's disk is taken, and what a manager's log has allocated"
-                + " ahead. A manager that cannot store its log must stop rather than acknowledge;"
-                + " the others go on. Once there is room again, it starts and catches up.",
+            "Fills all free disk space on the node, including space preallocated for the"
+                + " Raft log. A manager that cannot write its log must stop instead of"
+                + " acknowledging writes, while the others continue. Once space is available,"
+                + " it starts and catches up.",
             DiskFaults::fill,
             FaultRequirement.DISK),
         Fault.of(
             "disk.freeze",
             "The node's disk hangs",
-            "Each write waits until the fault ends (fsfreeze), in volumes too. A leader that cannot"
-                + " write must give way; nothing that it had not stored may be acknowledged.",
+            "Blocks all disk writes, including writes to volumes, until the fault ends"
+                + " (fsfreeze). A leader that cannot write must step down, and must not"
+                + " acknowledge data it has not stored.",
             DiskFaults::freeze,
             FaultRequirement.DISK),
         new Fault(
             "disk.slow",
-            "The node's disk hangs again and again",
-            "The disk is frozen for a while, then goes on for as long, over and over.",
+            "The node's disk hangs repeatedly",
+            "Repeatedly freezes and unfreezes the disk for equal periods.",
             List.of(FaultRequirement.DISK),
             true,
             List.of(new Option("ms", "200", "[1-9][0-9]{1,2}", "milliseconds of each, to 999")),
@@ -60,20 +62,20 @@ final class DiskFaults {
         Fault.of(
                 "disk.fail",
                 "The node's disk fails all reads and writes",
-                "Every access gets an input/output error, fsync too (the file system is shut down)."
-                    + " A manager must stop within seconds and never acknowledge what it could not"
-                    + " store. What was not fsynced is lost, and the fault ends with a reboot.",
+                "Shuts down the file system, so that every read, write and fsync returns an"
+                    + " I/O error. A manager must stop within seconds and never acknowledge data"
+                    + " it could not store. Unsynced data is lost, and the fault ends with a"
+                    + " reboot.",
                 DiskFaults::fail,
                 FaultRequirement.DISK)
             .leaving(),
         new Fault(
                 "disk.sync-fail",
-                "The node's disk fails to fsync, while reads and writes go on",
-                "Each fsync of the daemon returns an input/output error (strace steps into its"
-                    + " system calls, which slows it down too). What the kernel took and could not"
-                    + " store is lost without another word, so that trying again proves nothing: a"
-                    + " manager must stop within seconds and acknowledge nothing that a majority"
-                    + " has not stored.",
+                "The node's disk fails fsync, but reads and writes succeed",
+                "Makes fsync calls in the daemon return an I/O error (using strace, which"
+                    + " also slows the daemon). After a failed fsync, the kernel can silently drop"
+                    + " the data, so retrying is unsafe. A manager must stop within seconds and"
+                    + " acknowledge only writes that a majority has stored.",
                 List.of(FaultRequirement.TRACER),
                 true,
                 List.of(
@@ -83,11 +85,11 @@ final class DiskFaults {
             .leaving(),
         Fault.of(
                 "disk.readonly",
-                "The node's disk turns read-only",
-                "The file system gives up as after an error of the device (remount,abort). Every"
-                    + " write fails, in volumes too, while reads and the processes go on. A manager"
-                    + " must stop rather than acknowledge. Only a reboot mends such a disk, so the"
-                    + " fault ends with one, and what was not fsynced is lost.",
+                "The node's disk becomes read-only",
+                "Aborts the file system, as a device error would (remount,abort). All writes"
+                    + " fail, including writes to volumes, while reads and processes continue. A"
+                    + " manager must stop instead of acknowledging writes. Recovery requires a"
+                    + " reboot, so the fault ends by rebooting the node. Unsynced data is lost.",
                 DiskFaults::abort,
                 FaultRequirement.DISK)
             .leaving());

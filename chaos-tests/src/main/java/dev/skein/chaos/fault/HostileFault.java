@@ -17,10 +17,10 @@ final class HostileFault {
   static Fault fault() {
     return new Fault(
         "hostile",
-        "The node tells the managers absurd things, and knocks at their ports without end",
-        "A program with the node's own certificate sends descriptions, task statuses and figures of"
-            + " absurd size and value, opens thousands of streams, and begins handshakes that it"
-            + " never finishes. The node itself may suffer; nobody else must.",
+        "The node floods the managers with invalid data and connections",
+        "Uses the node certificate to send oversized and invalid node descriptions,"
+            + " task statuses and statistics, open thousands of streams, and start"
+            + " handshakes without finishing them. Only the target node may be affected.",
         List.of(FaultRequirement.LAB),
         true,
         List.of(new Option("knocks", "1000", "[1-9][0-9]{0,4}", "connections in a second")),

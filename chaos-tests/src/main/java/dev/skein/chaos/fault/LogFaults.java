@@ -45,26 +45,26 @@ final class LogFaults {
         Fault.of(
                 "log.torn",
                 "The end of a manager's log is missing",
-                "The daemon is killed, and the last bytes of its log are zeroed, as when a disk had"
-                    + " kept only a part of the last write. The manager drops what is not whole and"
-                    + " gets it again from the others.",
+                "Kills the daemon and zeroes the last bytes of its Raft log, simulating a"
+                    + " torn write. The manager discards incomplete entries and fetches them again"
+                    + " from the other managers.",
                 target -> damage(target, "log_", LogFaults::tear),
                 FaultRequirement.LAB)
             .leaving(),
         Fault.of(
                 "log.flip",
                 "A bit of a manager's log is flipped",
-                "The daemon is killed, and one bit in its log is flipped. The checksum of the entry"
-                    + " tells: the manager refuses to start, or drops the log's end and gets it"
-                    + " again.",
+                "Kills the daemon and flips one bit in its Raft log. The manager detects the"
+                    + " checksum mismatch, and either refuses to start or discards the end of the"
+                    + " log and fetches it again.",
                 target -> damage(target, "log_", LogFaults::flip),
                 FaultRequirement.LAB)
             .leaving(),
         Fault.of(
                 "snapshot.flip",
                 "A bit of a manager's snapshot is flipped",
-                "The daemon is killed, and one bit in its newest snapshot is flipped. Its seal"
-                    + " tells: the manager refuses to start.",
+                "Kills the daemon and flips one bit in its newest Raft snapshot. The"
+                    + " integrity check fails, and the manager refuses to start.",
                 target -> damage(target, "snapshot.", LogFaults::flip),
                 FaultRequirement.LAB)
             .leaving());

@@ -20,21 +20,22 @@ final class MemberFaults {
         Fault.of(
             "demote",
             "A manager is demoted, and promoted again",
-            "The manager leaves the Raft group and its state is removed; at the end it joins again"
-                + " and gets all of it.",
+            "Removes the manager from the Raft group and deletes its state. When the"
+                + " fault ends, the manager rejoins and receives the full state.",
             MemberFaults::demote),
         Fault.of(
             "drain",
-            "A node is drained, and active again",
-            "Its tasks stop here and run elsewhere, where another node may have them. Clients of a"
-                + " published service lose no request, if its replicas say goodbye"
+            "A node is drained, then reactivated",
+            "Moves the tasks on the node to other eligible nodes. A published service"
+                + " loses no requests if its replicas shut down gracefully"
                 + " (docs/guides/graceful-shutdown.md).",
             MemberFaults::drain),
         new Fault(
             "lead",
-            "Leadership is handed to this manager",
-            "The leader hands over to the node. Writes that were under way are acknowledged or"
-                + " refused, none is lost; the gap is far shorter than when a leader dies.",
+            "Leadership is transferred to this manager",
+            "Transfers leadership to the node. Writes in progress are acknowledged or"
+                + " rejected, never lost. The interruption is much shorter than after a leader"
+                + " crash.",
             List.of(),
             false,
             List.of(),

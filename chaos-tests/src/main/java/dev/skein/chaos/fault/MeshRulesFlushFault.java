@@ -18,11 +18,11 @@ final class MeshRulesFlushFault {
   static Fault fault() {
     return new Fault(
         "mesh.flush",
-        "The mesh's rules in the kernel are flushed",
-        "The node's proxy takes its new clients, and the daemon restores the rules within seconds."
-            + " Connections between this node's kernel and others stall or break meanwhile. The"
-            + " fault publishes a service of its own, which must answer before and after the"
-            + " repair.",
+        "The kernel rules of the routing mesh are flushed",
+        "The proxy on the node handles new clients until the daemon restores the"
+            + " rules, within seconds. Meanwhile, connections that the kernel forwards"
+            + " between this node and others stall or break. The fault publishes a test"
+            + " service, which must respond before and after the repair.",
         List.of(FaultRequirement.LAB, FaultRequirement.FILTER),
         false,
         List.of(new Fault.Option("port", "8098", "[1-9][0-9]{0,4}", "a free port to publish")),

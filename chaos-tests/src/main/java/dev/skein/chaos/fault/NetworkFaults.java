@@ -40,27 +40,29 @@ final class NetworkFaults {
     return List.of(
         cut(
             "partition",
-            "The node is cut off from others",
-            "No packet passes between the node and its peers. A leader so cut off must acknowledge"
-                + " nothing, and the others elect a new one; a worker keeps its tasks, which run"
-                + " elsewhere too until it hears of that.",
+            "The node is partitioned from its peers",
+            "Drops all packets between the node and its peers. A partitioned leader must"
+                + " not acknowledge writes, and the other managers elect a new leader. A"
+                + " partitioned worker keeps running its tasks until it learns that they were"
+                + " replaced on other nodes.",
             Direction.BOTH),
         cut(
             "partition.in",
-            "The node hears nothing from others, but they hear it",
-            "Packets from its peers to the node are dropped. A leader that is not heard of is"
-                + " replaced; one that hears nobody must notice that by itself.",
+            "The node can send packets but not receive them",
+            "Drops packets from peers to the node. The peers can still receive"
+                + " heartbeats from an affected leader, so the leader must detect the"
+                + " partition itself.",
             Direction.IN),
         cut(
             "partition.out",
-            "Others hear nothing from the node, but it hears them",
-            "Packets from the node to its peers are dropped.",
+            "The node can receive packets but not send them",
+            "Drops packets from the node to its peers. An affected leader is replaced.",
             Direction.OUT),
         new Fault(
             "loss",
             "The node loses packets",
-            "Some of the packets between the node and its peers are dropped at random. Everything"
-                + " becomes slow; nothing may become wrong."
+            "Randomly drops packets between the node and its peers. The cluster slows"
+                + " down but must remain correct."
                 + SCOPE,
             List.of(FaultRequirement.FILTER),
             true,
@@ -70,11 +72,10 @@ final class NetworkFaults {
         new Fault(
                 "reset",
                 "The node's connections are reset",
-                "Each TCP packet from a peer to the node or to a port of its containers is answered"
-                    + " by a reset, as by a firewall that has lost its table. Connections must be"
-                    + " made again; calls that were under way are not given twice. Like a firewall,"
-                    + " the fault does not see the connections within overlay networks and the"
-                    + " kernel's mesh.",
+                "Responds with a reset to every TCP packet from a peer to the node or its"
+                    + " container ports, like a firewall that lost its connection table. Peers"
+                    + " must reconnect without duplicating calls in progress. Connections inside"
+                    + " overlay networks and the kernel routing mesh are not affected.",
                 List.of(FaultRequirement.FILTER),
                 true,
                 List.of(PEERS),
@@ -84,17 +85,17 @@ final class NetworkFaults {
         new Fault(
             "rate",
             "The node's network is slow",
-            "What the node sends is limited to a rate; a queue before it adds delay.",
+            "Limits the outbound bandwidth of the node. Queued packets add latency.",
             List.of(FaultRequirement.SHAPER),
             true,
             List.of(new Option("kbit", "1000", "[1-9][0-9]{1,6}", "thousands of bits in a second")),
             NetworkFaults::rate),
         new Fault(
             "delay",
-            "The node is far away",
-            "Each packet to and from the node is held back for a while, so that an answer takes"
-                + " twice as long; with a jitter, packets overtake each other. Everything becomes"
-                + " slower and nothing else: nobody who is only far away may be taken for dead.",
+            "The node has high network latency",
+            "Delays every packet to and from the node, so a round trip gains twice the"
+                + " delay. Jitter also reorders packets. The cluster slows down, but latency"
+                + " alone must not cause a node to be marked as down.",
             List.of(FaultRequirement.DELAY),
             true,
             List.of(

@@ -34,20 +34,22 @@ final class OverlayFaults {
         fault(
             "overlay.bridge",
             "The bridges of the node's overlay networks are removed",
-            "Its tasks lose each other and the other nodes. The daemon must restore the bridges"
-                + " within seconds, without restarting a task.",
+            "Tasks on the node lose connectivity to each other and to other nodes. The"
+                + " daemon must restore the bridges within seconds, without restarting any"
+                + " task.",
             target -> new OverlayFaults(target).removeBridges()),
         fault(
             "overlay.fdb",
             "The node's overlay networks forward to a wrong address",
-            "Every entry of its forwarding databases names a node that does not exist. The daemon"
-                + " must correct them within seconds.",
+            "Points every forwarding database entry at a nonexistent node. The daemon"
+                + " must correct the entries within seconds.",
             target -> new OverlayFaults(target).misdirect()),
         fault(
                 "overlay.kill",
-                "The daemon is killed while it connects a task",
-                "SIGKILL to the daemon as soon as a new task's namespace appears. The next daemon"
-                    + " must get the task connected and leave nothing half-made behind.",
+                "The daemon is killed while attaching a task to a network",
+                "Sends SIGKILL to the daemon as soon as the network namespace of a new task"
+                    + " appears. After restarting, the daemon must connect the task and leave no"
+                    + " partial setup behind.",
                 target -> new OverlayFaults(target).killMidway())
             .leaving());
   }

@@ -30,20 +30,20 @@ final class PowerFaults {
     return List.of(
         Fault.of(
                 "power.cut",
-                "The node's power fails; what was not fsynced is lost",
-                "All processes die, the node's network falls silent, and the file system loses what"
-                    + " it was not told to keep. After the restart each acknowledged write must"
-                    + " still be there, and the term and vote that the node had given."
+                "The node loses power and its unsynced data",
+                "Kills all processes, disconnects the node and discards unsynced data. Every"
+                    + " acknowledged write, and the Raft term and vote of the node, must survive"
+                    + " the restart."
                     + BOOT,
                 PowerFaults::cut,
                 FaultRequirement.DISK)
             .leaving(),
         new Fault(
                 "power.cut.all",
-                "The power of all nodes fails, and this node boots late",
-                "Every node suffers power.cut at the same moment. When the fault ends, the others"
-                    + " boot, and this node follows later. All services must return with their"
-                    + " data, and no volume should fail over to an older copy meanwhile.",
+                "All nodes lose power, and this node boots late",
+                "Applies power.cut to all nodes simultaneously. When the fault ends, this"
+                    + " node boots later than the others. All services must recover with their"
+                    + " data, and no volume should fail over to an older copy in the meantime.",
                 List.of(FaultRequirement.DISK),
                 true,
                 List.of(
@@ -56,11 +56,11 @@ final class PowerFaults {
             .with(_ -> Fault.Effect.ALL_NODES_LEAVE),
         Fault.of(
                 "shutdown",
-                "The machine shuts down in order, and boots again",
-                "As under systemd, the daemon gets SIGTERM, learns that the machine is stopping,"
-                    + " and stops its tasks within their grace periods. It has half of the time"
-                    + " until the fault undoes itself. Then all other processes end, the disk is"
-                    + " synced, and the node's network falls silent. No write may be lost."
+                "The machine shuts down gracefully and boots again",
+                "Simulates a systemd shutdown. The daemon receives SIGTERM and stops its"
+                    + " tasks within their grace periods. It has half of the deadman timeout to do"
+                    + " so. Then all other processes are terminated, the disk is synced, and the"
+                    + " node disconnects. No write may be lost."
                     + BOOT,
                 PowerFaults::shutDown,
                 FaultRequirement.DISK)

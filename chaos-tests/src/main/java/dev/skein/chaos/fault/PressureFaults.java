@@ -30,10 +30,11 @@ final class PressureFaults {
     return List.of(
         new Fault(
             "cpu.pressure",
-            "The node's tasks get little processor time",
-            "A cgroup's quota leaves the tasks a part of one processor, as a busy neighbour would."
-                + " They become slow, and their health checks may time out. Under cgroup v1, the"
-                + " kernel allows no task on the node a higher processor limit of its own."
+            "The node's tasks are starved of CPU time",
+            "Limits the tasks to a fraction of one CPU with a cgroup quota, simulating a"
+                + " noisy neighbor. Tasks slow down, and their health checks may time out."
+                + " Under cgroup v1, no task on the node can have a CPU limit above this"
+                + " quota."
                 + SCOPE,
             List.of(FaultRequirement.CGROUPS),
             true,
@@ -42,9 +43,10 @@ final class PressureFaults {
         new Fault(
             "memory.pressure",
             "The node's tasks run out of memory",
-            "A cgroup's limit leaves the tasks little more memory than they use. They lose their"
-                + " page cache, and if they grow or another task starts, the kernel kills one."
-                + " Under cgroup v1, this affects only containers and tasks with a memory limit."
+            "Sets a cgroup memory limit just above the current usage of the tasks. They"
+                + " lose their page cache, and if usage grows or another task starts, the"
+                + " kernel kills a task. Under cgroup v1, this affects only containers and"
+                + " tasks with a memory limit."
                 + SCOPE,
             List.of(FaultRequirement.CGROUPS),
             true,

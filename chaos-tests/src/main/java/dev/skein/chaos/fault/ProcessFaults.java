@@ -20,19 +20,20 @@ final class ProcessFaults {
     return List.of(
         Fault.of(
                 "kill",
-                "The daemon is killed; its tasks go on",
-                "SIGKILL to the daemon alone, as by the kernel when memory is short. Its tasks go"
-                    + " on and the next daemon takes them over. If it led, another manager must"
-                    + " lead within a second or two; no acknowledged write is lost.",
+                "The daemon is killed; its tasks keep running",
+                "Sends SIGKILL to the daemon only, as the OOM killer would. Tasks keep"
+                    + " running, and the restarted daemon adopts them. If the node was the leader,"
+                    + " another manager must take over within a second or two. No acknowledged"
+                    + " write is lost.",
                 ProcessFaults::kill,
                 FaultRequirement.PROCESS)
             .leaving(),
         Fault.of(
                 "crash",
                 "The daemon and all its tasks are killed",
-                "SIGKILL to everything on the node, as if the machine had stopped; its disk keeps"
-                    + " what was written. Its replicas must run elsewhere a few seconds later, and"
-                    + " nothing may run twice when it returns."
+                "Sends SIGKILL to all processes on the node, without losing written data."
+                    + " Its replicas must start on other nodes within seconds, and no duplicates"
+                    + " may run when the node returns."
                     + MACHINE,
                 ProcessFaults::crash,
                 FaultRequirement.PROCESS)
@@ -40,9 +41,9 @@ final class ProcessFaults {
         Fault.of(
                 "pause",
                 "The daemon and all its tasks are frozen",
-                "SIGSTOP to everything on the node, as a suspended virtual machine. A leader that"
-                    + " wakes up must not answer from the past; a worker that was given up ends"
-                    + " what runs elsewhere by now."
+                "Sends SIGSTOP to all processes on the node, as if a VM were suspended. A"
+                    + " resumed leader must not serve stale data. A resumed worker stops any tasks"
+                    + " that were replaced on other nodes."
                     + MACHINE,
                 ProcessFaults::pause,
                 FaultRequirement.PROCESS)
@@ -50,9 +51,9 @@ final class ProcessFaults {
         new Fault(
             "proxy.kill",
             "The node's HTTP proxy is killed",
-            "SIGKILL to the process that serves routes and ports with app=http. Its connections"
-                + " break. New ones wait until the daemon has started another proxy, and none is"
-                + " refused.",
+            "Sends SIGKILL to the proxy that serves routes and ports with app=http. Open"
+                + " connections break. New connections wait until the daemon restarts the"
+                + " proxy; none is rejected.",
             List.of(FaultRequirement.PROCESS),
             false,
             List.of(),
@@ -60,8 +61,8 @@ final class ProcessFaults {
         new Fault(
             "task.kill",
             "A task of the node is killed",
-            "SIGKILL to all processes of one task, be it a host process, a container or a virtual"
-                + " machine. It must be replaced by its restart policy.",
+            "Sends SIGKILL to all processes of one task (a host process, container or"
+                + " VM). The task must be replaced according to its restart policy.",
             List.of(FaultRequirement.PROCESS),
             false,
             List.of(task("any task of the node")),
@@ -69,8 +70,8 @@ final class ProcessFaults {
         new Fault(
             "task.hang",
             "The tasks of the node hang",
-            "SIGSTOP to the processes of the tasks, while the daemon goes on. Only a health check"
-                + " notices that.",
+            "Sends SIGSTOP to the task processes while the daemon keeps running. Only a"
+                + " health check can detect this failure.",
             List.of(FaultRequirement.PROCESS),
             true,
             List.of(task("all tasks of the node")),
@@ -78,9 +79,9 @@ final class ProcessFaults {
         Fault.of(
             "containerd.hang",
             "The node's containerd hangs",
-            "SIGSTOP to containerd. Running containers go on, but none starts or is removed on the"
-                + " node, and no command runs in one, so health checks that are commands suffer"
-                + " too.",
+            "Sends SIGSTOP to containerd. Running containers continue, but the node"
+                + " cannot start or remove containers or run commands in them. This also"
+                + " affects command-based health checks.",
             ProcessFaults::hangContainerd,
             FaultRequirement.CONTAINERD));
   }

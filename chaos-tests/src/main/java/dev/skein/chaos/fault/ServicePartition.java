@@ -52,11 +52,11 @@ final class ServicePartition {
   static Fault fault() {
     return new Fault(
         "partition.service",
-        "Two services are cut off from each other",
-        "The tasks of the two services exchange no packets over their networks, on any node,"
-            + " whether they use a task's address or the virtual one. New tasks are cut off within"
-            + " a second. Names still resolve, and published ports, routes and all other services"
-            + " work on. The target node makes no difference.",
+        "Two services are partitioned from each other",
+        "Drops all packets between two services on their networks, for both task"
+            + " addresses and virtual IPs. New tasks are partitioned within a second. DNS,"
+            + " published ports, routes and other services keep working. The fault applies"
+            + " to all nodes, regardless of the target.",
         List.of(FaultRequirement.LAB, FaultRequirement.FILTER),
         true,
         List.of(

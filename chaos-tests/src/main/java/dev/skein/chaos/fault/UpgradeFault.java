@@ -17,9 +17,10 @@ final class UpgradeFault {
   static Fault fault() {
     return new Fault(
             "upgrade",
-            "The daemon is replaced by one of another build, and back",
-            "The daemon is killed and one of another checkout is started on the same state; at the"
-                + " end the first one again. Tasks go on all the time, and the state is kept.",
+            "The daemon is temporarily replaced by another build",
+            "Kills the daemon and starts another build on the same state. When the fault"
+                + " ends, the original build is restored. Tasks keep running throughout, and"
+                + " the state is preserved.",
             List.of(FaultRequirement.LAB),
             true,
             List.of(new Option("to", "", "/.+", "the other build's skein script")),

@@ -54,8 +54,7 @@ public final class CommandTree {
     for (Section section : sections()) {
       entries.addAll(section.entries());
     }
-    return new Group(
-        "A cluster manager: services on many nodes, kept running and reachable.", entries);
+    return new Group("A cluster manager that runs your services across multiple nodes.", entries);
   }
 
   /// The top-level commands, as `skein --help` groups them.
@@ -65,55 +64,61 @@ public final class CommandTree {
             "Common commands",
             new Entry("service", "Manage services", ServiceCommands::group),
             new Entry("stack", "Deploy and manage Compose projects", StackCommands::group),
-            new Entry("node", "Manage the nodes of a swarm", NodeCommands::group),
-            new Entry("swarm", "Make, join and manage a swarm", SwarmCommands::group),
-            new Entry("logs", "Show what a service or task has printed", ServiceLogsCommand::leaf),
+            new Entry("node", "Manage swarm nodes", NodeCommands::group),
+            new Entry("swarm", "Create, join and manage a swarm", SwarmCommands::group),
+            new Entry("logs", "Show the logs of a service or task", ServiceLogsCommand::leaf),
             new Entry("exec", "Run a command in a task, on any node", ExecCommand::leaf),
-            new Entry("forward", "Reach a private port of a task from here", ForwardCommand::leaf),
-            new Entry("alert", "Show problems, and manage notifications", AlertCommands::group),
-            new Entry("dashboard", "Open the web page of the swarm", DashboardCommand::leaf)),
+            new Entry("forward", "Forward a local port to a task", ForwardCommand::leaf),
+            new Entry("alert", "Show problems and manage alerts", AlertCommands::group),
+            new Entry("dashboard", "Open the web dashboard", DashboardCommand::leaf)),
         new Section(
             "Set up a cluster",
-            new Entry("cluster", "Make a cluster of machines over ssh", ClusterCommands::group),
+            new Entry("cluster", "Set up a cluster over SSH", ClusterCommands::group),
+            new Entry("daemon", "Run the Skein daemon", () -> CommandTree.provided("daemon")),
             new Entry(
-                "daemon", "Run the daemon of this node", () -> CommandTree.provided("daemon")),
-            new Entry("context", "Manage names for daemons", ContextCommands::group)),
+                "context",
+                "Manage contexts (saved connections to clusters)",
+                ContextCommands::group)),
         new Section(
             "Manage resources",
-            new Entry("route", "Show routes and their certificates", RouteCommands::group),
+            new Entry(
+                "route", "Manage HTTP routes and their TLS certificates", RouteCommands::group),
             new Entry("network", "Manage networks", NetworkCommands::group),
-            new Entry("volume", "Manage the volumes of this node", VolumeCommands::group),
+            new Entry("volume", "Manage volumes, backups and failover", VolumeCommands::group),
             new Entry("secret", "Manage secrets", () -> ConfigCommands.SECRETS.group()),
             new Entry("config", "Manage configs", () -> ConfigCommands.CONFIGS.group()),
-            new Entry("image", "Manage the images of this node", ImageCommands::group),
+            new Entry("image", "Manage node and cluster images", ImageCommands::group),
             new Entry("task", "Inspect and migrate tasks", TaskInspectCommand::group),
             new Entry("vm", "Export virtual machines", VmExportCommand::group),
             new Entry("cp", "Copy files to or from a task or a volume", CopyCommand::leaf),
             new Entry("console", "Attach to a virtual machine's console", ExecCommand::console)),
         new Section(
             "Watch and diagnose",
-            new Entry("doctor", "Check the nodes and say what to do", DoctorCommand::leaf),
-            new Entry("top", "Show what nodes and services use", StatsCommands::cluster),
-            new Entry("stats", "Show what tasks use", StatsCommands::everyTask),
-            new Entry("usage", "Show what services and nodes have used", UsageCommand::command),
-            new Entry("capacity", "Show what services and nodes need", CapacityCommand::leaf),
-            new Entry("events", "Show what happens in the swarm", EventsCommand::leaf),
-            new Entry("info", "Show the state of the daemon and its swarm", InfoCommand::leaf),
+            new Entry("doctor", "Diagnose node problems and suggest fixes", DoctorCommand::leaf),
+            new Entry(
+                "top",
+                "Show live CPU and memory usage of nodes and services",
+                StatsCommands::cluster),
+            new Entry("stats", "Show live CPU and memory usage of tasks", StatsCommands::everyTask),
+            new Entry("usage", "Show CPU and memory usage history", UsageCommand::command),
+            new Entry("capacity", "Recommend CPU and memory reservations", CapacityCommand::leaf),
+            new Entry("events", "Stream swarm events", EventsCommand::leaf),
+            new Entry("info", "Show daemon and swarm information", InfoCommand::leaf),
             new Entry(
                 "support-bundle",
-                "Pack logs, metrics and state, without secrets",
+                "Collect logs, metrics and state, without secrets",
                 SupportBundleCommand::leaf)),
         new Section(
             "Control access",
             new Entry("user", "Manage users and their roles", UserCommands::group),
-            new Entry("token", "Manage the tokens of users", TokenCommands::group),
-            new Entry("audit", "Show who changed what", AuditCommand::leaf),
-            new Entry("login", "Log in to a registry", LoginCommands::login),
-            new Entry("logout", "Log out from a registry", LoginCommands::logout)),
+            new Entry("token", "Manage API tokens", TokenCommands::group),
+            new Entry("audit", "Show the audit log", AuditCommand::leaf),
+            new Entry("login", "Log in to a registry or cluster", LoginCommands::login),
+            new Entry("logout", "Log out from a registry or cluster", LoginCommands::logout)),
         new Section(
-            "Try and practise",
+            "Test and practice",
             new Entry(
-                "dev", "Run a whole cluster on this machine", () -> CommandTree.provided("dev")),
+                "dev", "Run a local cluster on this machine", () -> CommandTree.provided("dev")),
             new Entry(
                 "chaos",
                 "Inject faults and check the cluster",
@@ -121,9 +126,8 @@ public final class CommandTree {
             new Entry("whoami", "Run the sample service", WhoamiCommand::leaf)),
         new Section(
             "Other commands",
-            new Entry("version", "Show the versions of client and daemon", VersionCommand::leaf),
-            new Entry(
-                "completion", "Print a completion script for a shell", CompletionCommand::leaf),
+            new Entry("version", "Show the client and daemon versions", VersionCommand::leaf),
+            new Entry("completion", "Generate a shell completion script", CompletionCommand::leaf),
             new Entry("system", "Commands for other programs", DialStdioCommand::group)));
   }
 

@@ -80,7 +80,7 @@ final class CompletionCommand {
   private CompletionCommand() {}
 
   static Leaf leaf() {
-    return Leaf.of("bash|zsh|fish", "Print a completion script for a shell.")
+    return Leaf.of("bash|zsh|fish", "Generate a shell completion script.")
         .words("bash", "zsh", "fish")
         .examples(
             "eval \"$(skein completion bash)\"",

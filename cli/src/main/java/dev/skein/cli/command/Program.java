@@ -31,12 +31,12 @@ public final class Program {
               "host",
               'H',
               "string",
-              "Daemon to talk to: unix:///PATH, ssh://USER@HOST or tcp://HOST:PORT"),
-          Flag.string("context", 'c', "string", "Context that names the daemon"),
-          Flag.string("tlscacert", "string", "Trust daemons signed by this authority"),
-          Flag.string("tlscert", "string", "TLS certificate of this client"),
-          Flag.string("tlskey", "string", "TLS key of this client"),
-          Flag.bool("version", 'v', "Print the client's version"));
+              "Daemon URL: unix:///PATH, ssh://USER@HOST or tcp://HOST:PORT"),
+          Flag.string("context", 'c', "string", "Name of the context to use"),
+          Flag.string("tlscacert", "string", "Trust only certificates signed by this CA"),
+          Flag.string("tlscert", "string", "TLS client certificate file"),
+          Flag.string("tlskey", "string", "TLS client key file"),
+          Flag.bool("version", 'v', "Print the client version"));
 
   private static final Flag HELP = Flag.bool("help", 'h', "Print help");
 

@@ -65,78 +65,77 @@ public final class DaemonCommand implements CommandProvider {
   public Leaf command() {
     return Leaf.of(
             "[OPTIONS]",
-            "Run the daemon of this node. It starts outside any swarm, or comes back as what it"
-                + " was. Stopping it leaves the node's tasks running; the next one takes them"
-                + " over. When systemd shuts the machine down, the daemon stops the tasks first.")
+            "Run the Skein daemon. A new node starts outside any swarm; an existing node"
+                + " resumes its role. Tasks keep running when the daemon stops or restarts."
+                + " When systemd shuts down the machine, the daemon stops the tasks first.")
         .flags(
-            Flag.string(ConfigFile.FLAG, "file", "YAML file with values for these options"),
-            Flag.string("socket", "path", "Unix socket to serve; default as for -H, --host"),
+            Flag.string(ConfigFile.FLAG, "file", "YAML configuration file"),
+            Flag.string("socket", "path", "Unix socket to listen on; default as for -H, --host"),
             Flag.string(
                 "data-root",
                 "path",
-                "Where state is kept (default /var/lib/skein for root, else"
+                "Directory for persistent state (default /var/lib/skein for root, else"
                     + " ~/.local/share/skein/node)"),
-            Flag.string("api-listen", "host:port", "Serve the API over TLS here as well"),
-            Flag.string("api-tlscacert", "file", "Authority of the API's clients"),
-            Flag.string("api-tlscert", "file", "The API's own certificate"),
-            Flag.string("api-tlskey", "file", "Key of the API's own certificate"),
+            Flag.string("api-listen", "host:port", "Also serve the API over TLS on this address"),
+            Flag.string("api-tlscacert", "file", "CA certificate for verifying API clients"),
+            Flag.string("api-tlscert", "file", "TLS certificate of the API server"),
+            Flag.string("api-tlskey", "file", "TLS key of the API server"),
             Flag.of(
                 "metrics-addr",
                 "host:port",
-                "Serve /metrics, /livez and /readyz here as well, to anyone and without TLS",
+                "Also serve /metrics, /livez and /readyz on this address, without"
+                    + " authentication or TLS",
                 DaemonCommand::listenAddress),
             Flag.of(
                 "dashboard-listen",
                 "host:port",
-                "Loopback address of the dashboard, once it is asked for (default 127.0.0.1:7080,"
-                    + " or a free port if that is taken)",
+                "Loopback address for the dashboard, opened on demand (default"
+                    + " 127.0.0.1:7080, or a free port if that is taken)",
                 DaemonCommand::loopbackAddress),
             Flag.of(
                 "transfer-port",
                 "port",
-                "TCP port on which other nodes get images, volumes and migrating guests (default"
-                    + " 7946); if it is taken, a free one",
+                "TCP port for transferring images, volumes and VMs between nodes (default"
+                    + " 7946); falls back to a free port",
                 DaemonCommand::port),
             Flag.of(
                 "transfer-rate",
                 "bytes",
-                "Limit for sending on the transfer port, per second, such as 50m (default none)",
+                "Maximum bytes per second sent on the transfer port, such as 50m (default none)",
                 Quantity::bytes),
             Flag.list(
                 "reserved-port",
                 "port",
-                "Port that this node leaves to other programs, such as 80/tcp; a bare number means"
-                    + " TCP and UDP"),
-            Flag.bool("no-remote-upgrade", "Refuse the packages of 'skein swarm upgrade'"),
-            Flag.bool(
-                "allow-privileged",
-                "Run containers that are privileged or see the node's processes"),
-            Flag.bool("allow-emulation", "Run virtual machines without KVM, many times slower"),
+                "Reserve a port for other programs, such as 80/tcp; a bare number means TCP"
+                    + " and UDP"),
+            Flag.bool("no-remote-upgrade", "Reject upgrades from 'skein swarm upgrade'"),
+            Flag.bool("allow-privileged", "Allow privileged containers and the host PID namespace"),
+            Flag.bool("allow-emulation", "Allow VMs to run without KVM (much slower)"),
             Flag.bool(
                 "no-firewall-bypass",
-                "Keep a published port closed unless a rule of the host's firewall accepts it"),
-            Flag.string("hostname", "name", "Name of this node (default the machine's)"),
+                "Keep published ports closed unless a host firewall rule allows them"),
+            Flag.string("hostname", "name", "Node host name (default the machine's)"),
             Flag.list("label", "key=value", "Engine label, for placement constraints"),
             Flag.list(
                 "node-generic-resource",
                 "kind=value",
-                "What the node has for services to reserve: a number (ssd=3), or one by its name"
+                "Advertise a resource that services can reserve, by count (ssd=3) or name"
                     + " (gpu=uuid-1)"),
             Flag.choice(
                 "docker-socket",
-                "When containers that bind /var/run/docker.sock get this daemon's socket; by"
-                    + " default if the machine has none",
+                "When to substitute the Skein socket in bind mounts of the Docker socket,"
+                    + " /var/run/docker.sock; by default if the machine has none",
                 "auto",
                 "always",
                 "never"),
             Flag.bool(
                 "force-new-cluster",
-                "If this manager's log is damaged or not all there, go on with what is left of it,"
-                    + " as the only manager"),
+                "Recover from a damaged or incomplete Raft log: start as the only manager,"
+                    + " using the remaining entries"),
             Flag.bool(
                 "purge",
-                "Remove the containers, local networks and images of a node outside a swarm, and"
-                    + " exit"))
+                "Remove containers, local networks and images, then exit; the node must not"
+                    + " be in a swarm"))
         .examples(
             "skein daemon",
             "skein daemon --metrics-addr 10.0.0.5:9323",

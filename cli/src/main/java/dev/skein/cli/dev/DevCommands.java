@@ -53,7 +53,8 @@ public final class DevCommands implements CommandProvider {
   @Override
   public Command command() {
     return new Group(
-        "Run a whole cluster on this machine: separate daemons, each with an address of its own.",
+        "Run a local cluster on this machine, with a separate daemon and address for"
+            + " each node.",
         List.of(
             new Entry("up", "Start a local cluster", DevCommands::up),
             new Entry("ps", "List the nodes of the local cluster", DevCommands::ps),
@@ -71,7 +72,7 @@ public final class DevCommands implements CommandProvider {
                 () -> onNode("pause", "Freeze", (cluster, node) -> node.signalAll("STOP"))),
             new Entry(
                 "unpause",
-                "Let a frozen node go on",
+                "Resume a frozen node",
                 () -> onNode("unpause", "Unfreeze", (cluster, node) -> node.signalAll("CONT"))),
             new Entry("down", "Remove the local cluster", DevCommands::down)));
   }
@@ -79,22 +80,21 @@ public final class DevCommands implements CommandProvider {
   private static Leaf up() {
     return Leaf.of(
             "[OPTIONS] [-- DAEMON_OPTION...]",
-            "Start a local cluster and wait until all its nodes are ready. Its state is below"
-                + " ~/.local/share/skein/dev, or $SKEIN_DEV_ROOT. The words after -- go to each"
-                + " 'skein daemon'.")
+            "Start a local cluster and wait until all nodes are ready. State is stored"
+                + " in ~/.local/share/skein/dev, or $SKEIN_DEV_ROOT. Options after -- are"
+                + " passed to each 'skein daemon'.")
         .arguments(0, Integer.MAX_VALUE)
         .flags(
             Flag.uint("managers", "Number of managers: 1, 3, 5 or 7")
                 .byDefault(String.valueOf(MANAGERS_DEFAULT)),
-            Flag.uint("workers", "Number of other nodes")
-                .byDefault(String.valueOf(WORKERS_DEFAULT)),
+            Flag.uint("workers", "Number of workers").byDefault(String.valueOf(WORKERS_DEFAULT)),
             Flag.bool(
                 "isolated",
                 "Give each node its own network, disk and containerd, for containers and"
-                    + " experiments (root)"),
-            Flag.bool("demo", "Create a service, call it through every node, scale it"),
+                    + " experiments (requires root)"),
+            Flag.bool("demo", "Create a demo service, call it through every node, and scale it"),
             Flag.string(
-                "image", "string", "With --demo: run containers of this image (root, containerd)"))
+                "image", "string", "Container image for --demo (requires root and containerd)"))
         .examples(
             "skein dev up --demo",
             "skein dev up --isolated --demo --image traefik/whoami",
@@ -233,8 +233,7 @@ public final class DevCommands implements CommandProvider {
   }
 
   private static Leaf ps() {
-    return Leaf.of(
-            "", "List the nodes of the local cluster, and the ports that it has on localhost.")
+    return Leaf.of("", "List the nodes of the local cluster and its ports on localhost.")
         .examples("skein dev ps")
         .does(
             (context, arguments) -> {
@@ -268,7 +267,7 @@ public final class DevCommands implements CommandProvider {
   }
 
   private static Leaf down() {
-    return Leaf.of("", "End all daemons and tasks of the local cluster, and remove its state.")
+    return Leaf.of("", "Stop all daemons and tasks of the local cluster, and delete its state.")
         .examples("skein dev down")
         .does(
             (context, arguments) -> {

@@ -108,6 +108,7 @@ public sealed interface Command {
   /// @param usage the help's text after the command's name: `[OPTIONS] NODE [NODE...]`
   /// @param description its purpose, in full sentences
   /// @param flags its options
+  /// @param flagGroups the headings of its options in the help; empty for a single list
   /// @param interspersed whether options may follow arguments
   /// @param argumentsMin minimum number of arguments
   /// @param argumentsMax maximum number of arguments
@@ -119,6 +120,7 @@ public sealed interface Command {
       String usage,
       String description,
       List<Flag> flags,
+      List<FlagGroup> flagGroups,
       boolean interspersed,
       int argumentsMin,
       int argumentsMax,
@@ -140,6 +142,7 @@ public sealed interface Command {
     private final String description;
     private final List<Flag> flags = new ArrayList<>();
     private final List<String> examples = new ArrayList<>();
+    private List<FlagGroup> flagGroups = List.of();
     private boolean interspersed = true;
     private boolean readOnly;
     private int min;
@@ -168,6 +171,12 @@ public sealed interface Command {
     /// Adds options.
     public Builder flags(List<Flag> more) {
       flags.addAll(more);
+      return this;
+    }
+
+    /// Lists the options under headings in the help.
+    public Builder flagGroups(List<FlagGroup> groups) {
+      flagGroups = groups;
       return this;
     }
 
@@ -234,6 +243,7 @@ public sealed interface Command {
           usage,
           description,
           flags,
+          flagGroups,
           interspersed,
           min,
           max,

@@ -12,11 +12,13 @@ import java.util.Set;
 
 /// Asks before a command removes many things.
 public final class Confirmation {
-  public static final Flag FORCE = Flag.bool("force", 'f', "Do not ask for confirmation");
+  public static final Flag FORCE = Flag.bool("force", 'f', "Do not prompt for confirmation");
 
   /// A command with this flag asks a user at a terminal before it causes losses.
   public static final Flag STRICT =
-      Flag.bool("strict", "Refuse a change that takes a protection away or exposes something");
+      Flag.bool(
+          "strict",
+          "Reject changes that remove a protection (such as backups) or expose a service");
 
   private Confirmation() {}
 

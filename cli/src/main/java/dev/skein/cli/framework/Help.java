@@ -47,28 +47,28 @@ public final class Help {
       }
       columns(rows, longest, out);
     }
-    options(flags, out);
+    options("Options", flags, out);
     if (!flags.isEmpty()) {
       out.append(
           """
 
           Environment:
-            SKEIN_HOST        Daemon to talk to, when --host and --context are not given
+            SKEIN_HOST        Daemon to connect to, when --host and --context are not given
             SKEIN_CONTEXT     Context to use, when no host is given
             SKEIN_CERT_PATH   Directory with ca.pem, cert.pem and key.pem for tcp:// hosts
-            SKEIN_TOKEN       A user's token; without a host, it also names the managers
-            SKEIN_TOKEN_FILE  File that holds such a token
+            SKEIN_TOKEN       API token; also supplies the manager addresses if no host is given
+            SKEIN_TOKEN_FILE  File containing an API token
 
           Exit codes:
-            0    It was done
-            1    The daemon refused, or the work failed
-            2    The command line is wrong
-            124  The answer was lost: it may have been done
-            125  The daemon can't be reached
+            0    Success
+            1    The daemon rejected the request, or the operation failed
+            2    Invalid command line
+            124  The response was lost; the operation may have succeeded
+            125  The daemon is unreachable
           """);
     }
     out.append("\nRun '").append(String.join(" ", path));
-    out.append(" COMMAND --help' for more about a command.\n");
+    out.append(" COMMAND --help' for more information on a command.\n");
     return out.toString();
   }
 
@@ -78,7 +78,13 @@ public final class Help {
     TextTable text = table(new Column(WIDTH, 0, Overflow.WRAP));
     text.addRowValues(leaf.description());
     out.append(text);
-    options(leaf.flags(), out);
+    List<Flag> ungrouped = new ArrayList<>(leaf.flags());
+    for (FlagGroup group : leaf.flagGroups()) {
+      List<Flag> flags = group.select(ungrouped);
+      options(group.heading(), flags, out);
+      ungrouped.removeAll(flags);
+    }
+    options("Options", ungrouped, out);
     if (!leaf.examples().isEmpty()) {
       out.append("\nExamples:\n");
       leaf.examples().forEach(example -> out.append("  ").append(example).append('\n'));
@@ -86,11 +92,11 @@ public final class Help {
     return out.toString();
   }
 
-  private static void options(List<Flag> flags, StringBuilder out) {
+  private static void options(String heading, List<Flag> flags, StringBuilder out) {
     if (flags.isEmpty()) {
       return;
     }
-    out.append("\nOptions:\n");
+    out.append('\n').append(heading).append(":\n");
     List<String[]> rows = new ArrayList<>();
     for (Flag flag : flags) {
       String label =

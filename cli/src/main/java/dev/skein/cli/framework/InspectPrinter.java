@@ -19,12 +19,12 @@ public final class InspectPrinter {
           "format",
           'f',
           "string",
-          "Print with a template, for example '{{.ID}}', '{{json .Spec}}'; 'json' prints one line");
-  public static final Flag PRETTY = Flag.bool("pretty", "Print in a readable format");
+          "Output format: 'json' (one line) or a Go template, such as '{{json .Spec}}'");
+  public static final Flag PRETTY = Flag.bool("pretty", "Print in a human-readable format");
 
   /// For a command that prints one object, in words by default.
   public static final Flag FORMAT_ONE =
-      Flag.string("format", 'f', "string", "Print with a template, or 'json' for everything");
+      Flag.string("format", 'f', "string", "Output format: 'json' (all fields) or a Go template");
 
   /// Fetches one object by its id or name.
   public interface Fetch {

@@ -12,17 +12,17 @@ import java.util.Map;
 /// The options shared by all listings.
 public final class ListingFlags {
   public static final Flag FILTER =
-      Flag.list("filter", 'f', "filter", "Show only what matches KEY=VALUE; can be repeated")
+      Flag.list("filter", 'f', "filter", "Filter output by KEY=VALUE (repeatable)")
           .reading(KeyValue::filter);
   public static final Flag FORMAT =
       Flag.string(
               "format",
               "string",
-              "Print with a template: 'table', 'table TEMPLATE', 'json' or 'TEMPLATE',"
-                  + " for example '{{.ID}}\\t{{.Name}}'")
+              "Output format: 'table', 'table TEMPLATE', 'json' or a Go template, such as"
+                  + " '{{.ID}}\\t{{.Name}}'")
           .byDefault("table");
-  public static final Flag QUIET = Flag.bool("quiet", 'q', "Print only ids");
-  public static final Flag NO_TRUNC = Flag.bool("no-trunc", "Do not truncate the output");
+  public static final Flag QUIET = Flag.bool("quiet", 'q', "Print only IDs");
+  public static final Flag NO_TRUNC = Flag.bool("no-trunc", "Do not truncate output");
 
   private ListingFlags() {}
 

@@ -21,30 +21,30 @@ public final class AutoscaleOptions {
   public static final OptionGroup ROWS =
       new OptionGroup(
           row(AUTOSCALE, "Min", COUNT, "x-skein.autoscale.min", NONE)
-              .flag("min", "Least number of tasks")
+              .flag("min", "Minimum number of tasks")
               .byDefault("1")
               .exportsZero(),
           row(AUTOSCALE, "Max", COUNT, "x-skein.autoscale.max", NONE)
-              .flag("max", "Greatest number of tasks"),
+              .flag("max", "Maximum number of tasks"),
           row(AUTOSCALE, "TargetCPU", PERCENT, "x-skein.autoscale.target_cpu", NONE)
               .flag(
                   "target-cpu",
-                  "CPU that a task should use, of what it reserves, else of its limit, else of one"
-                      + " CPU"),
+                  "Target CPU usage per task, relative to its reservation (if unset, its limit"
+                      + " or one CPU)"),
           row(AUTOSCALE, "TargetConnections", LOAD, "x-skein.autoscale.target_connections", NONE)
               .flag(
                   "target-connections",
-                  "Open connections for each task; at routes, requests under way"),
+                  "Target open connections per task (active requests for routes)"),
           row(AUTOSCALE, "TargetRPS", LOAD, "x-skein.autoscale.target_rps", NONE)
               .flag(
                   "target-rps",
-                  "Requests per second for each task at routes and at ports with app=http; at other"
-                      + " ports, new connections"),
+                  "Target requests per second per task; ports without app=http count new"
+                      + " connections instead"),
           row(AUTOSCALE, "ScaleDownDelay", DURATION, "x-skein.autoscale.scale_down_delay", NONE)
-              .flag("scale-down-delay", "Time of low load before scaling down")
+              .flag("scale-down-delay", "How long load must stay low before scaling down")
               .byDefault("5m"),
           row(AUTOSCALE, "ScaleUpDelay", DURATION, "x-skein.autoscale.scale_up_delay", NONE)
-              .flag("scale-up-delay", "Time of high load before scaling up")
+              .flag("scale-up-delay", "How long load must stay high before scaling up")
               .byDefault("0s"));
 
   private AutoscaleOptions() {}

@@ -19,10 +19,7 @@ public final class HealthOptions {
                   COMMAND.named("string").parsed(HealthCheckSyntax::shell),
                   NONE,
                   "Test")
-              .flag(
-                  "health-cmd",
-                  "A line for the shell, run beside a task: the task is healthy when it exits with"
-                      + " 0"),
+              .flag("health-cmd", "Shell command to check health; exit code 0 means healthy"),
           row(
                   HEALTH,
                   "Test",
@@ -31,22 +28,21 @@ public final class HealthOptions {
                   NONE)
               .flag(
                   "health-http",
-                  "A task is healthy when it answers this with a status of 200 to 399; the port is"
-                      + " a target port, by default the first"),
+                  "HTTP path to check; status 200 to 399 means healthy. The port defaults to"
+                      + " the first target port"),
           row(HEALTH, "Test", COMMAND.named("port").parsed(HealthCheckSyntax::tcp), NONE, NONE)
-              .flag(
-                  "health-tcp", "A task is healthy when it takes a connection to this target port"),
+              .flag("health-tcp", "Target port to check with a TCP connection"),
           row(HEALTH, "Interval", POSITIVE_DURATION, "healthcheck.interval", "Interval")
-              .flag("health-interval", "Time between two probes")
+              .flag("health-interval", "Time between health checks")
               .byDefault("30s"),
           row(HEALTH, "Timeout", POSITIVE_DURATION, "healthcheck.timeout", "Timeout")
-              .flag("health-timeout", "How long a probe may take")
+              .flag("health-timeout", "Timeout for each health check")
               .byDefault("30s"),
           row(HEALTH, "Retries", COUNT, "healthcheck.retries", "Retries")
               .flag("health-retries", "Consecutive failures that make a task unhealthy")
               .byDefault("3"),
           row(HEALTH, "StartPeriod", POSITIVE_DURATION, "healthcheck.start_period", "Start Period")
-              .flag("health-start-period", "How long failures after the start do not count")
+              .flag("health-start-period", "Startup period during which failed checks do not count")
               .byDefault("0s"),
           row(
                   HEALTH,
@@ -54,7 +50,7 @@ public final class HealthOptions {
                   POSITIVE_DURATION,
                   "healthcheck.start_interval",
                   "Start Interval")
-              .flag("health-start-interval", "Time between two probes in the start period")
+              .flag("health-start-interval", "Time between checks during the start period")
               .byDefault("5s"));
 
   private HealthOptions() {}

@@ -17,32 +17,30 @@ public final class PlacementOptions {
                   PlacementOptionTypes.CONSTRAINTS,
                   "deploy.placement.constraints",
                   "Constraint")
-              .flag("constraint", "Where tasks may run, for example node.labels.disk==ssd")
-              .addAndRemove("Add a constraint", "Remove a constraint"),
+              .flag("constraint", "Placement constraint, such as node.labels.disk==ssd")
+              .addAndRemove("Add a placement constraint", "Remove a placement constraint"),
           row(
                   PLACEMENT,
                   "Preferences",
                   PlacementOptionTypes.PREFERENCES,
                   "deploy.placement.preferences",
                   "Spread")
-              .flag("placement-pref", "How tasks are spread, for example spread=node.labels.zone")
-              .addAndRemove("Add a preference", "Remove a preference"),
+              .flag("placement-pref", "Placement preference, such as spread=node.labels.zone")
+              .addAndRemove("Add a placement preference", "Remove a placement preference"),
           row(
                   PLACEMENT,
                   "Strategy",
                   choice(PlacementStrategy::values, "spread", "binpack"),
                   "x-skein.placement_strategy",
                   "Strategy")
-              .flag(
-                  "placement-strategy",
-                  "Whether tasks go to the least or the most loaded nodes first"),
+              .flag("placement-strategy", "Prefer the least loaded or the most loaded nodes"),
           row(
                   PLACEMENT,
                   "MaxReplicas",
                   LIMIT,
                   "deploy.placement.max_replicas_per_node",
                   "Max Replicas Per Node")
-              .flag("replicas-max-per-node", "Most tasks on one node; 0 for any number"));
+              .flag("replicas-max-per-node", "Maximum tasks per node; 0 for unlimited"));
 
   private PlacementOptions() {}
 }

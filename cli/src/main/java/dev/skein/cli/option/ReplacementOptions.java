@@ -26,21 +26,22 @@ public final class ReplacementOptions {
                   choice(RestartCondition::values, "none", "on-failure", "any"),
                   "deploy.restart_policy.condition",
                   "Condition")
-              .flag("restart-condition", "When a task is replaced")
+              .flag("restart-condition", "When to restart a task")
               .byDefault("any")
               .exportedUnless("any"),
           row(RESTART, "Delay", DURATION, "deploy.restart_policy.delay", "Delay")
-              .flag("restart-delay", "Time before a replacement")
+              .flag("restart-delay", "Delay before a restart")
               .byDefault("5s")
               .exportedUnless(Defaults.RESTART_DELAY.toNanos()),
           row(RESTART, "MaxAttempts", COUNT, "deploy.restart_policy.max_attempts", "Max attempts")
-              .flag(
-                  "restart-max-attempts", "How often a task is replaced; without limit by default"),
+              .flag("restart-max-attempts", "Maximum restart attempts; unlimited by default"),
           row(RESTART, "Window", DURATION, "deploy.restart_policy.window", "Window")
-              .flag("restart-window", "A task that ran this long starts the count of attempts anew")
+              .flag("restart-window", "Reset the restart count after a task runs this long")
               .exportedUnless(0),
           row(RESTART, "MaxDelay", DURATION, "x-skein.restart_backoff", "Longest delay")
-              .flag("restart-backoff", "Double the delay with every restart in a row, up to this"));
+              .flag(
+                  "restart-backoff",
+                  "Double the delay after each consecutive restart, up to this maximum"));
 
   public static final OptionGroup UPDATE_ROWS =
       rollout(
@@ -48,8 +49,7 @@ public final class ReplacementOptions {
           row(UPDATE, "Canary", COUNT, "x-skein.canary", "Canaries")
               .flag(
                   "update-canary",
-                  "Tasks replaced before the update waits for `skein service promote`; 0 for no"
-                      + " wait")
+                  "Update this many tasks, then wait for `skein service promote`; 0 to disable")
               .onlyForUpdate(),
           "pause",
           "continue",
@@ -68,13 +68,13 @@ public final class ReplacementOptions {
     String key = "deploy." + name + "_config.";
     return new OptionGroup(
         row(part, "Parallelism", COUNT, key + "parallelism", "Parallelism")
-            .flag(name + "-parallelism", "Tasks replaced at the same time; 0 for all")
+            .flag(name + "-parallelism", "Maximum tasks replaced simultaneously; 0 for all")
             .byDefault("1")
             .exportedUnless(Defaults.UPDATE_PARALLELISM)
             .exportsZero()
             .shownIfAbsent("0"),
         row(part, "Delay", POSITIVE_DURATION, key + "delay", "Delay")
-            .flag(name + "-delay", "Time between two replacements")
+            .flag(name + "-delay", "Delay between task replacements")
             .byDefault("0s"),
         row(
                 part,
@@ -82,17 +82,17 @@ public final class ReplacementOptions {
                 choice(FailureAction::values, actions),
                 key + "failure_action",
                 "On failure")
-            .flag(name + "-failure-action", "What follows a failure")
+            .flag(name + "-failure-action", "Action on failure")
             .byDefault(update ? "pause; rollback with a health check" : "pause"),
         row(part, "Monitor", POSITIVE_DURATION, key + "monitor", "Monitoring Period")
             .flag(
                 name + "-monitor",
-                "How long a new task is watched; attached commands wait as long, but 1 s for"
-                    + " process services that name none")
+                "Time to monitor each new task for failure; the command also waits this"
+                    + " long, or 1s for a process service if unset")
             .byDefault("5s")
             .exportedUnless(Defaults.UPDATE_MONITOR.toNanos()),
         row(part, "MaxFailureRatio", RATIO, key + "max_failure_ratio", "Max failure ratio")
-            .flag(name + "-max-failure-ratio", "Share of tasks that may fail")
+            .flag(name + "-max-failure-ratio", "Fraction of tasks allowed to fail")
             .byDefault("0"),
         row(
                 part,
@@ -100,11 +100,11 @@ public final class ReplacementOptions {
                 choice(UpdateOrder::values, "start-first", "stop-first"),
                 key + "order",
                 "Order")
-            .flag(name + "-order", "Which of two tasks goes first")
+            .flag(name + "-order", "Start the new task first, or stop the old task first")
             .byDefault("stop-first")
             .exportedUnless("stop-first"),
         row(part, "ProgressDeadline", DURATION, deadlineKey, "Progress deadline")
-            .flag(name + "-progress-deadline", "Time until a new task must run, or it has failed")
+            .flag(name + "-progress-deadline", "Timeout for a new task to reach the running state")
             .byDefault("10m"),
         canary);
   }

@@ -21,21 +21,21 @@ public final class ResourceOptions {
   public static final OptionGroup LIMIT_ROWS =
       new OptionGroup(
           row(LIMITS, "NanoCPUs", CPUS, "deploy.resources.limits.cpus", "CPU")
-              .flag("limit-cpu", "Most CPUs of a task")
+              .flag("limit-cpu", "CPU limit per task")
               .olderKey("cpus"),
           row(LIMITS, "MemoryBytes", MEMORY_LIMIT, "deploy.resources.limits.memory", "Memory")
-              .flag("limit-memory", "Most memory of a task")
+              .flag("limit-memory", "Memory limit per task")
               .olderKey("mem_limit"),
           row(LIMITS, "Pids", PIDS_LIMIT, "deploy.resources.limits.pids", "Processes")
-              .flag("limit-pids", "Most processes of a task")
+              .flag("limit-pids", "Maximum processes per task")
               .olderKey("pids_limit"));
 
   public static final OptionGroup RESERVATION_ROWS =
       new OptionGroup(
           row(RESERVATIONS, "NanoCPUs", CPUS, "deploy.resources.reservations.cpus", "CPU")
-              .flag("reserve-cpu", "CPUs kept for a task"),
+              .flag("reserve-cpu", "CPUs reserved per task"),
           row(RESERVATIONS, "MemoryBytes", BYTES, "deploy.resources.reservations.memory", "Memory")
-              .flag("reserve-memory", "Memory kept for a task")
+              .flag("reserve-memory", "Memory reserved per task")
               .olderKey("mem_reservation"),
           row(
                   RESERVATIONS,
@@ -43,9 +43,9 @@ public final class ResourceOptions {
                   PlacementOptionTypes.GENERIC_RESOURCES,
                   "deploy.resources.reservations.generic_resources",
                   "Generic Resources")
-              .flag("generic-resource", "Generic resource for each task, for example gpu=1")
+              .flag("generic-resource", "Generic resource reserved per task, such as gpu=1")
               .addAndRemove(
-                  "Add or change a generic resource", "Remove a generic resource by its kind"));
+                  "Add or update a generic resource", "Remove a generic resource by kind"));
 
   private ResourceOptions() {}
 }

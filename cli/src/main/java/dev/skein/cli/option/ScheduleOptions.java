@@ -14,8 +14,8 @@ public final class ScheduleOptions {
           row(SCHEDULE, "Expression", TEXT.named("cron"), "x-skein.schedule.cron", "Expression")
               .flag(
                   "schedule",
-                  "When a job runs: five cron fields, or six with the second first, or @daily and"
-                      + " the like")
+                  "Run as a cron job: five cron fields, six with seconds first, or a shortcut"
+                      + " such as @daily")
               .shownIfAbsent(""),
           row(SCHEDULE, "Timezone", TEXT.named("zone"), "x-skein.schedule.timezone", "Time Zone")
               .flag(

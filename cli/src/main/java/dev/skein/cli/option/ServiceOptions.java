@@ -31,42 +31,37 @@ public final class ServiceOptions {
   public static final OptionGroup LABEL_ROWS =
       new OptionGroup(
           row(SERVICE, "Labels", PAIRS, NONE, "Labels")
-              .flag("label", 'l', "Label of the service (KEY=VALUE)")
-              .addAndRemove("Add or change a label (KEY=VALUE)", "Remove a label by its key"),
+              .flag("label", 'l', "Service label (KEY=VALUE)")
+              .addAndRemove("Add or update a label (KEY=VALUE)", "Remove a label by key"),
           row(CONTAINER, "Labels", PAIRS, NONE, NONE)
-              .flag("container-label", "Label of each task (KEY=VALUE)")
-              .addAndRemove(
-                  "Add or change a label of each task", "Remove a label of each task by its key"));
+              .flag("container-label", "Container label (KEY=VALUE)")
+              .addAndRemove("Add or update a container label", "Remove a container label by key"));
 
   public static final OptionGroup SERVICE_ROWS =
       new OptionGroup(
           row(SERVICE, "MaxUnavailable", COUNT, "x-skein.budget.max_unavailable", "Max Unavailable")
               .flag(
                   "max-unavailable",
-                  "Tasks that updates and drains may have down at the same time; no limit by"
-                      + " default")
+                  "Maximum unavailable tasks during updates and drains; unlimited by default")
               .exportsZero(),
           row(SERVICE, "VolumeRoaming", SWITCH, "x-skein.volume_roaming", "Volume Roaming")
               .flag(
                   "volume-roaming",
-                  "Let a replica start with empty volumes on another node instead of waiting for"
-                      + " its own"),
+                  "Start a replica elsewhere with empty volumes when its node is unavailable"),
           row(SERVICE, "VolumeTogether", SWITCH, "x-skein.volume_together", "Volume Together"));
 
   public static final OptionGroup NETWORK_ROWS =
       new OptionGroup(
           row(SERVICE, "Aliases", ALIASES, "x-skein.aliases", "Aliases")
-              .flag("alias", "Add a DNS name of the service in all its networks")
-              .addAndRemove("Remove a DNS name of the service"),
+              .flag("alias", "Add a DNS alias on all attached networks")
+              .addAndRemove("Remove a DNS alias"),
           row(
                   ENDPOINT,
                   "Mode",
                   choice(EndpointMode::values, "vip", "dnsrr"),
                   "deploy.endpoint_mode",
                   NONE)
-              .flag(
-                  "endpoint-mode",
-                  "What the service's name resolves to: a virtual IP, or all ready tasks")
+              .flag("endpoint-mode", "Service discovery mode: virtual IP or DNS round-robin")
               .byDefault("vip")
               .exportedUnless("vip"));
 

@@ -21,10 +21,10 @@ public final class VmOptions {
   public static final OptionGroup ROWS =
       new OptionGroup(
           row(VM, "CPUs", VmOptionTypes.PROCESSORS, "x-skein.vm.cpus", "CPUs")
-              .flag("cpus", "Processors of a virtual machine")
+              .flag("cpus", "Number of virtual CPUs")
               .byDefault("the image's, or 1"),
           row(VM, "MemoryBytes", BYTES, "x-skein.vm.memory", "Memory")
-              .flag("memory", "Memory of a virtual machine")
+              .flag("memory", "VM memory size")
               .byDefault("the image's, or 512M"),
           row(
                   VM,
@@ -32,12 +32,12 @@ public final class VmOptions {
                   choice(Firmware::values, AUTO, "bios", "uefi"),
                   "x-skein.vm.firmware",
                   "Firmware")
-              .flag("firmware", "Firmware of a virtual machine"),
+              .flag("firmware", "VM firmware"),
           row(VM, "SecureBoot", SWITCH, "x-skein.vm.secure_boot", "Secure Boot")
-              .flag("secure-boot", "Let a virtual machine's UEFI start only signed boot loaders")
+              .flag("secure-boot", "Enable UEFI Secure Boot")
               .exportsZero(),
           row(VM, "TPM", SWITCH, "x-skein.vm.tpm", "TPM")
-              .flag("tpm", "Give a virtual machine a TPM 2.0")
+              .flag("tpm", "Add a virtual TPM 2.0")
               .exportsZero(),
           row(
                   VM,
@@ -45,7 +45,7 @@ public final class VmOptions {
                   choice(DiskBus::values, AUTO, "virtio", "sata", "ide", "scsi", "sas", "pvscsi"),
                   "x-skein.vm.disk_bus",
                   "Disk Bus")
-              .flag("disk-bus", "Disk controller of a virtual machine"),
+              .flag("disk-bus", "Disk controller type"),
           row(
                   VM,
                   "NetworkCard",
@@ -53,26 +53,25 @@ public final class VmOptions {
                       NetworkCard::values, AUTO, "virtio", "e1000", "e1000e", "vmxnet3", "pcnet"),
                   "x-skein.vm.network_card",
                   "Network Card")
-              .flag("network-card", "Network card of a virtual machine"),
+              .flag("network-card", "Network card model"),
           row(VM, "CardNames", TEXT, "x-skein.vm.card_names", "Card Names")
               .flag(
-                  "card-names", "Names that Linux must give the cards, for example ens192,ens224"),
+                  "card-names", "Network interface names in a Linux guest, such as ens192,ens224"),
           row(VM, "MachineType", TEXT, "x-skein.vm.machine_type", "Machine Type")
-              .flag("machine-type", "QEMU's machine type, for example pc-q35-7.2"),
+              .flag("machine-type", "QEMU machine type, such as pc-q35-7.2"),
           row(VM, "CPUModel", TEXT, "x-skein.vm.cpu_model", "CPU Model")
-              .flag(
-                  "cpu-model", "QEMU's CPU model and flags, for example Nehalem or Westmere,+pcid"),
+              .flag("cpu-model", "QEMU CPU model and flags, such as Nehalem or Westmere,+pcid"),
           row(VM, "BootCDROM", SWITCH, "x-skein.vm.boot_cdrom", "Boot CD-ROM")
-              .flag("boot-cdrom", "Boot a virtual machine's first disc before its disk"),
+              .flag("boot-cdrom", "Boot from the first CD-ROM before the disk"),
           row(VM, "SSHKeys", VmOptionTypes.SSH_KEYS, "x-skein.vm.ssh_keys", "SSH Key")
-              .flag("ssh-key", "Public keys that may log in to a virtual machine")
-              .addAndRemove("Add public keys", "Remove keys by their file or comment"),
+              .flag("ssh-key", "SSH public keys to authorize in the VM")
+              .addAndRemove("Add SSH public keys", "Remove SSH keys by file or comment"),
           row(VM, "UserData", VmOptionTypes.USER_DATA, "x-skein.vm.user_data", "User Data")
-              .flag("user-data", "Data for a virtual machine's cloud-init; \"\" for none"),
+              .flag("user-data", "cloud-init user data; \"\" for none"),
           // An export never has this key, because the row above takes the field.
           row(VM, "UserData", VmOptionTypes.USER_DATA_FILE, "x-skein.vm.user_data_file", NONE),
           row(VM, "PCIDevices", TEXT_SET.named("address"), "x-skein.vm.pci_devices", "PCI Devices")
-              .flag("pci-device", "Pass a node's PCI device to a virtual machine: 0000:01:00.0")
+              .flag("pci-device", "Pass through a host PCI device, such as 0000:01:00.0")
               .addAndRemove("Add a PCI device", "Remove a PCI device"),
           row(
                   VM,
@@ -80,8 +79,7 @@ public final class VmOptions {
                   VmOptionTypes.QEMU_ARGUMENTS,
                   "x-skein.vm.qemu_args",
                   "QEMU Arguments")
-              .flag(
-                  "qemu-arg", "An argument of QEMU, in place of the earlier ones; \"\" for none"));
+              .flag("qemu-arg", "Extra QEMU argument; replaces the current list, \"\" for none"));
 
   private VmOptions() {}
 }

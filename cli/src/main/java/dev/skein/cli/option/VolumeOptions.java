@@ -35,15 +35,15 @@ public final class VolumeOptions {
   public static final OptionGroup BACKUP_ROWS =
       new OptionGroup(
           row(BACKUP, "Repository", TEXT.named("name"), "x-skein.backup.repository", "Repository")
-              .flag(
-                  "backup-repository",
-                  "Back the volumes up to this repository; by default the only one")
+              .flag("backup-repository", "Backup repository; by default the only one")
               .shownIfAbsent(""),
           row(BACKUP, "Schedule", TEXT.named("cron"), "x-skein.backup.schedule", "Schedule")
-              .flag("backup-schedule", "When the volumes are backed up; empty for by hand only")
+              .flag(
+                  "backup-schedule",
+                  "Cron schedule for volume backups; empty for manual backups only")
               .shownIfAbsent("none: by hand only"),
           row(BACKUP, "Timezone", TEXT.named("zone"), "x-skein.backup.timezone", "Time Zone")
-              .flag("backup-timezone", "Time zone of that schedule")
+              .flag("backup-timezone", "Time zone of the backup schedule")
               .byDefault("UTC"),
           row(
                   BACKUP,
@@ -53,19 +53,22 @@ public final class VolumeOptions {
                   NONE)
               .flag(
                   "backup-consistency",
-                  "Freeze or stop the task during a backup, or run a command in it first")
+                  "Keep the backup consistent by freezing tasks, stopping them or running a"
+                      + " command first")
               .byDefault("freeze"),
           row(BACKUP, "PauseLimit", DURATION, "x-skein.backup.pause_limit", NONE)
-              .flag("backup-pause-limit", "How long a backup may freeze or stop the task")
+              .flag("backup-pause-limit", "Maximum time a backup may freeze or stop tasks")
               .byDefault("10s, or 2m with stop"),
           row(BACKUP, "Command", BACKUP_COMMAND, "x-skein.backup.command", NONE)
               .flag(
                   "backup-command",
-                  "Run this in the task before a backup, such as a dump into the volume"),
+                  "Command to run in the task before a backup, such as a database dump into"
+                      + " the volume"),
           row(BACKUP, "Include", TEXT_SET.named("target"), "x-skein.backup.include", "Include")
               .flag(
                   "backup-include",
-                  "Also back up the bind, or the volume with driver options, at this target")
+                  "Also back up the mount at this target path (a bind mount, or a volume with"
+                      + " driver options)")
               .addAndRemove("Stop backing up the mount at this target"),
           row(BACKUP, "KeepLast", SNAPSHOTS, "x-skein.backup.keep.last", NONE),
           row(BACKUP, "KeepDaily", SNAPSHOTS, "x-skein.backup.keep.daily", NONE),
@@ -76,15 +79,15 @@ public final class VolumeOptions {
   public static final OptionGroup STANDBY_ROWS =
       new OptionGroup(
           row(STANDBY, "Every", DURATION, "x-skein.standby.every", "Every")
-              .flag("standby-every", "How often the standby is renewed; at least 1s")
+              .flag("standby-every", "Interval between standby syncs, at least 1s")
               .byDefault("1m"),
           row(STANDBY, "FreezeLimit", DURATION, "x-skein.standby.freeze_limit", "Freeze Limit")
-              .flag("standby-freeze-limit", "How long a renewal may freeze the tasks")
+              .flag("standby-freeze-limit", "Maximum time a sync may freeze tasks")
               .byDefault("5s"),
           row(STANDBY, "Failover", SWITCH, "x-skein.standby.failover", "Failover")
               .flag(
                   "standby-failover",
-                  "Start the replica on its standby without asking when its node is down")
+                  "Fail over to the standby automatically when the primary node is down")
               .shownIfAbsent("false"),
           row(
                   STANDBY,
@@ -92,10 +95,12 @@ public final class VolumeOptions {
                   DURATION,
                   "x-skein.standby.failover_after",
                   "Failover After")
-              .flag("standby-failover-after", "How long the node must be down before that")
+              .flag(
+                  "standby-failover-after",
+                  "How long the primary node must be down before automatic failover")
               .byDefault("3s"),
           row(STANDBY, "MaxAge", DURATION, "x-skein.standby.max_age", "Max Age")
-              .flag("standby-max-age", "An older standby fails over only by hand")
+              .flag("standby-max-age", "Maximum standby age for automatic failover")
               .byDefault("two intervals and 5m"));
 
   private VolumeOptions() {}

@@ -45,25 +45,28 @@ public final class WhoamiCommand {
   public static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS]",
-            "Run the sample service: a small HTTP server that answers with its node, service, slot,"
-                + " task and version, and the request; as JSON for '?format=json'.\n\n"
-                + "  /health          answers ok, or 503 while it is not healthy\n"
-                + "  /sick            makes it unhealthy for good\n"
-                + "  /slow?ms=100     answers after a pause (at most 60000)\n"
-                + "  /cpu?ms=100      answers after using a processor (at most 60000)\n"
-                + "  /exit?code=1     ends the process\n\n"
-                + "On SIGTERM it answers what still comes with \"Connection: close\" and ends with"
-                + " code 0 when no\n"
-                + "connection is left. As a task it lets quiet connections stay for most of its"
-                + " stop grace period\n"
-                + "($SKEIN_STOP_GRACE_MS); started by hand it closes them at once.\n\n"
-                + "'skein user whoami' shows who you are to the cluster.")
+            "Run a sample HTTP server that responds with its node, service, slot, task,"
+                + " version and the request. Add '?format=json' for JSON.\n\n"
+                + "  /health          returns ok, or 503 while unhealthy\n"
+                + "  /sick            makes the server permanently unhealthy\n"
+                + "  /slow?ms=100     responds after a delay (at most 60000 ms)\n"
+                + "  /cpu?ms=100      responds after using CPU time (at most 60000 ms)\n"
+                + "  /exit?code=1     exits the process\n\n"
+                + "On SIGTERM, the server adds \"Connection: close\" to responses and exits"
+                + " with code 0 once all connections are closed. As a task, it keeps idle"
+                + " connections open for most of the stop grace period ($SKEIN_STOP_GRACE_MS);"
+                + " otherwise it closes them immediately.\n\n"
+                + "To show your cluster user, run 'skein user whoami'.")
         .flags(
             Flag.of(
-                "port", "port", "Port to listen at; else $PORT, else 8080", WhoamiCommand::port),
-            Flag.string("address", "ip", "Address to listen at; else $SKEIN_ADDR, else 0.0.0.0"),
-            Flag.duration("unhealthy-for", "How long it is not healthy after its start"),
-            Flag.bool("udp", "Answer each UDP datagram with the task's name and itself"))
+                "port",
+                "port",
+                "Port to listen on; falls back to $PORT, then 8080",
+                WhoamiCommand::port),
+            Flag.string(
+                "address", "ip", "Address to listen on; falls back to $SKEIN_ADDR, then 0.0.0.0"),
+            Flag.duration("unhealthy-for", "Report unhealthy for this long after startup"),
+            Flag.bool("udp", "Echo each UDP datagram with the task name"))
         .examples(
             "skein whoami --port 8080",
             "skein service create --name web --process --publish 8080 -- skein whoami",

@@ -26,23 +26,27 @@ public final class RaftMetrics {
     var leads = raft.isLeader();
     var applied = raft.appliedIndex();
     var peers = raft.peers();
-    metrics.gauge("skein_raft_term", "The term; every election raises it.", raft.term());
-    metrics.flag("skein_raft_is_leader", "Whether this manager leads.", leads);
-    metrics.flag("skein_raft_has_leader", "Whether this manager hears a leader.", hasLeader(raft));
-    metrics.gauge("skein_raft_applied_index", "The last entry that was applied here.", applied);
+    metrics.gauge(
+        "skein_raft_term", "Current Raft term; increases with each election.", raft.term());
+    metrics.flag("skein_raft_is_leader", "Whether this manager is the leader.", leads);
+    metrics.flag(
+        "skein_raft_has_leader",
+        "Whether this manager is in contact with a leader.",
+        hasLeader(raft));
+    metrics.gauge("skein_raft_applied_index", "Index of the last applied Raft entry.", applied);
     metrics.gauge("skein_raft_members", "Managers in the Raft group.", peers.size());
     metrics.gauge(
-        "skein_raft_log_bytes", "Size of the log's files.", bytes(directory.toFile(), "log_"));
+        "skein_raft_log_bytes", "Size of the Raft log files.", bytes(directory.toFile(), "log_"));
     metrics.gauge(
         "skein_raft_snapshot_bytes",
-        "Size of the snapshots' files.",
+        "Size of the Raft snapshot files.",
         bytes(directory.toFile(), "snapshot."));
     if (!leads) {
       return;
     }
     metrics.gauge(
         "skein_raft_reachable_members",
-        "Managers that answer the leader, itself included.",
+        "Managers reachable from the leader, including itself.",
         peers.stream().filter(RaftMetrics::isReachable).count());
     for (var node : state.nodes().values()) {
       for (var peer : peers) {

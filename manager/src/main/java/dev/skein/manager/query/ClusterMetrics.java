@@ -51,7 +51,7 @@ public final class ClusterMetrics {
     for (var node : state.nodes().values()) {
       metrics.flag(
           "skein_cluster_node_ready",
-          "Whether the leader counts the node as ready.",
+          "Whether the node is ready.",
           NodeStates.isReady(node),
           "node",
           NodeNames.of(node),
@@ -68,7 +68,7 @@ public final class ClusterMetrics {
     for (var each : RepositoryHealth.all(state, now)) {
       metrics.gauge(
           "skein_repository_check_ok",
-          "0 if the latest check of the repository has failed, or one is overdue.",
+          "0 if the latest repository check failed or a check is overdue.",
           each.health().isBad() ? 0 : 1,
           "repository",
           each.name());
@@ -84,7 +84,7 @@ public final class ClusterMetrics {
     }
     metrics.flag(
         "skein_upgrade_stopped",
-        "Whether the last upgrade stopped before its end.",
+        "Whether the last upgrade stopped before completing.",
         cluster != null && cluster.getUpgrade().getState() == UpgradeState.UPGRADE_STATE_STOPPED);
     var view = new ObjectView(state, List::of);
     for (var service : state.services().values()) {
@@ -131,7 +131,7 @@ public final class ClusterMetrics {
     for (var copies = 0; copies < counts.length; copies++) {
       metrics.gauge(
           "skein_cluster_images",
-          "Images that have a tag or a user, by their copies on nodes that are up.",
+          "Tagged or in-use images, by number of copies on available nodes.",
           counts[copies],
           "copies",
           Integer.toString(copies));
@@ -150,7 +150,7 @@ public final class ClusterMetrics {
           for (var health : VolumeBackupStates.Health.values()) {
             metrics.gauge(
                 "skein_volume_backups",
-                "The volumes of the service's replicas, by the state of their backups.",
+                "Volumes of the service, by backup state.",
                 (double) own.stream().filter(it -> it.health() == health).count(),
                 "service",
                 name,
@@ -160,7 +160,7 @@ public final class ClusterMetrics {
           var times = own.stream().map(it -> Objects.requireNonNullElse(it.last(), Instant.EPOCH));
           metrics.gauge(
               "skein_volume_backup_last_success_timestamp_seconds",
-              "The oldest of the latest backups of the service's volumes; 0 if one has none.",
+              "Last backup time of the least recently backed-up volume; 0 if any has no backup.",
               (double) times.mapToLong(Instant::getEpochSecond).min().orElseThrow(),
               "service",
               name);
@@ -174,12 +174,12 @@ public final class ClusterMetrics {
       String[] labels = {"volume", volume, "owner", owner, "standby", holder};
       metrics.gauge(
           "skein_volume_standby_age_seconds",
-          "The time since the instant that the volume's standby holds.",
+          "Age of the data on the standby.",
           StandbyText.age(job, now).toMillis() / 1e3,
           labels);
       metrics.gauge(
           "skein_volume_standby_freeze_seconds",
-          "For how long the standby's last complete round has frozen the tasks.",
+          "How long the last completed sync froze the tasks.",
           Times.duration(job.getRound().getFreeze()).toMillis() / 1e3,
           labels);
     }
@@ -195,12 +195,12 @@ public final class ClusterMetrics {
     String[] labels = {"certificate", spec.getName(), "source", Metrics.label(spec.getSource())};
     metrics.gauge(
         "skein_route_certificate_start_timestamp_seconds",
-        "When the certificate became valid; 0 while there is none from its source.",
+        "When the certificate became valid; 0 until its source provides it.",
         issued.getNotBefore().getSeconds(),
         labels);
     metrics.gauge(
         "skein_route_certificate_expiry_timestamp_seconds",
-        "When the certificate expires; 0 while there is none from its source.",
+        "When the certificate expires; 0 until its source provides it.",
         issued.getNotAfter().getSeconds(),
         labels);
   }
@@ -225,11 +225,11 @@ public final class ClusterMetrics {
   private static void service(
       Metrics metrics, Service service, ServiceStatus status, String... labels) {
     metrics.gauge(
-        "skein_service_running_tasks", "Tasks that run.", status.getRunningTasks(), labels);
+        "skein_service_running_tasks", "Running tasks.", status.getRunningTasks(), labels);
     if (!JobRuns.isJob(service)) {
       metrics.gauge(
           "skein_service_desired_tasks",
-          "Tasks that should run. Not for jobs.",
+          "Desired tasks. Not reported for jobs.",
           status.getDesiredTasks(),
           labels);
     }
@@ -251,7 +251,8 @@ public final class ClusterMetrics {
         default -> {}
       }
     }
-    metrics.gauge("skein_service_pending_tasks", "Tasks that no node takes.", pending, labels);
+    metrics.gauge(
+        "skein_service_pending_tasks", "Tasks waiting for a suitable node.", pending, labels);
     metrics.gauge(
         "skein_service_last_failure_timestamp_seconds",
         "When a task last failed; 0 if the task history has no failure.",

@@ -148,7 +148,9 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
     var current = loop;
     if (current != null) {
       metrics.gauge(
-          "skein_dispatcher_sessions", "Sessions of nodes with this leader.", current.sessions());
+          "skein_dispatcher_sessions",
+          "Node sessions connected to this leader.",
+          current.sessions());
     }
   }
 

@@ -204,9 +204,9 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
     outcomes.report(
         metrics,
         "skein_audit_records_total",
-        "Changes and privileged acts that were asked of this node.");
+        "Changes and privileged operations requested on this node.");
     metrics.counter(
-        "skein_audit_lost_records_total", "Records that could not be written.", lost.sum());
+        "skein_audit_lost_records_total", "Audit records that could not be written.", lost.sum());
   }
 
   @Override

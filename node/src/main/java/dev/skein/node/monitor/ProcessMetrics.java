@@ -24,14 +24,14 @@ public final class ProcessMetrics {
             time ->
                 metrics.counter(
                     "process_cpu_seconds_total",
-                    "Processor time of the daemon.",
+                    "CPU time used by the daemon.",
                     time.toMillis() / 1e3));
     var memory = MemoryUse.SELF;
     metrics.gauge(
         "process_resident_memory_bytes", "Resident memory of the daemon.", memory.residentBytes());
     metrics.gauge(
         "process_anonymous_memory_bytes",
-        "Memory of the daemon that no file backs.",
+        "Anonymous (not file-backed) memory of the daemon.",
         memory.anonymousBytes());
     metrics.gauge(
         "process_proportional_memory_bytes",
@@ -39,18 +39,18 @@ public final class ProcessMetrics {
         memory.proportionalBytes());
     var open = Path.of("/proc/self/fd").toFile().list();
     if (open != null) {
-      metrics.gauge("process_open_fds", "Open files of the daemon.", open.length);
+      metrics.gauge("process_open_fds", "Open file descriptors.", open.length);
     }
-    metrics.gauge("process_max_fds", "Limit of open files.", openFilesMax);
+    metrics.gauge("process_max_fds", "File descriptor limit.", openFilesMax);
     metrics.gauge(
         "jvm_memory_used_bytes",
-        "Memory in use, garbage included.",
+        "JVM memory in use, including uncollected garbage.",
         HeapUse.now().usedBytes(),
         "area",
         "heap");
     metrics.gauge(
         "jvm_memory_max_bytes",
-        "Limit of memory.",
+        "JVM memory limit.",
         Runtime.getRuntime().maxMemory(),
         "area",
         "heap");

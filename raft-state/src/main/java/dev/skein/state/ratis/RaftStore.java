@@ -84,11 +84,11 @@ public final class RaftStore implements ClusterStore {
   public void report(Metrics metrics) {
     metrics.histogram(
         "skein_raft_commit_duration_seconds",
-        "Time from a proposal until a majority stored it and this manager applied it.",
+        "Time to commit a Raft proposal and apply it on this manager.",
         commits);
     metrics.counter(
         "skein_raft_proposals_failed_total",
-        "Proposals that Raft refused or did not commit in time.",
+        "Raft proposals that were rejected or timed out.",
         failures.sum());
   }
 }

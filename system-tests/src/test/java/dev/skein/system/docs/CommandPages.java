@@ -8,6 +8,7 @@ import dev.skein.cli.command.CommandTree;
 import dev.skein.cli.command.Program;
 import dev.skein.cli.framework.Command;
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.FlagGroup;
 import dev.skein.cli.framework.Help;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -35,8 +36,8 @@ final class CommandPages {
     for (var section : sections) {
       text.append("- **" + section.heading() + ":** " + links("skein", section.entries()) + "\n");
     }
-    addParagraph("These options stand before the command:");
-    addOptions("skein", Program.GLOBAL);
+    addParagraph("Global options go before the command:");
+    addOptions("skein", Program.GLOBAL, List.of());
     sections.forEach(section -> section.entries().forEach(entry -> add("skein", entry)));
   }
 
@@ -75,13 +76,13 @@ final class CommandPages {
         if (SETTINGS.containsKey(name)) {
           addParagraph("[Settings](settings.md#" + SETTINGS.get(name) + ") lists the options.");
         } else {
-          addOptions(name, leaf.flags());
+          addOptions(name, leaf.flags(), leaf.flagGroups());
         }
       }
     }
   }
 
-  private void addOptions(String name, List<Flag> options) {
+  private void addOptions(String name, List<Flag> options, List<FlagGroup> groups) {
     var rows = new ArrayList<>(options.stream().map(CommandPages::option).toList());
     var closest =
         tables.entrySet().stream()
@@ -92,12 +93,24 @@ final class CommandPages {
     if (shared.size() >= SHARED_MIN) {
       var names = shared.stream().map(flag -> "`--" + flag.name() + "`").collect(joining(", "));
       addParagraph(
-          "Options as in " + link(closest.getKey(), closest.getKey()) + ": " + names + ".");
+          "Options shared with " + link(closest.getKey(), closest.getKey()) + ": " + names + ".");
       rows.removeAll(closest.getValue());
     }
     if (!rows.isEmpty()) {
-      addParagraph("| Option | Meaning |\n|---|---|\n" + String.join("\n", rows));
-      tables.put(name, rows);
+      tables.put(name, List.copyOf(rows));
+    }
+    for (var group : groups) {
+      var grouped =
+          group.select(options).stream().map(CommandPages::option).filter(rows::contains).toList();
+      addTable(group.heading(), grouped);
+      rows.removeAll(grouped);
+    }
+    addTable("Option", rows);
+  }
+
+  private void addTable(String heading, List<String> rows) {
+    if (!rows.isEmpty()) {
+      addParagraph("| " + heading + " | Meaning |\n|---|---|\n" + String.join("\n", rows));
     }
   }
 

@@ -74,13 +74,14 @@ public final class AgentMetrics {
         "skein_agent_sessions_total",
         "Sessions that a leader accepted from this node.",
         sessions.sum());
-    metrics.counter("skein_task_starts_total", "Tasks that became running.", starts.sum());
-    ends.report(metrics, "skein_task_ends_total", "Tasks that ended.");
+    metrics.counter(
+        "skein_task_starts_total", "Tasks that reached the running state.", starts.sum());
+    ends.report(metrics, "skein_task_ends_total", "Tasks that terminated.");
     phases.forEach(
         (phase, latency) ->
             metrics.histogram(
                 "skein_task_start_duration_seconds",
-                "Duration of the phases that starting tasks passed.",
+                "Duration of each completed task startup phase.",
                 latency,
                 "phase",
                 phase));

@@ -23,12 +23,12 @@ public final class RouteMetrics {
     }
     metrics.gauge(
         "skein_route_open_connections",
-        "Connections open now at the ports of the routes.",
+        "Open connections on the HTTP and HTTPS ports.",
         stats.getOpenConnections());
     for (var refused : stats.getRefusedMap().entrySet()) {
       metrics.counter(
           "skein_route_unrouted_total",
-          "Connections and requests turned away before a route was found.",
+          "Connections and requests rejected before matching a route.",
           refused.getValue().longValue(),
           "reason",
           refused.getKey());
@@ -44,17 +44,21 @@ public final class RouteMetrics {
   private static void route(Metrics metrics, HttpCounters of, String service, String route) {
     for (var i = 0; i < of.getAnswersCount(); i++) {
       String[] labels = {"service", service, "route", route, "code", (i + 1) + "xx"};
-      metrics.counter("skein_route_requests_total", "Answered requests.", of.getAnswers(i), labels);
+      metrics.counter(
+          "skein_route_requests_total",
+          "Requests that received a response.",
+          of.getAnswers(i),
+          labels);
     }
     String[] labels = {"service", service, "route", route};
     metrics.gauge(
         "skein_route_active_requests",
-        "Requests under way, or connections whose TLS is passed through.",
+        "Active requests or TLS passthrough connections.",
         Math.max(of.getActive(), of.getOpenConnections()),
         labels);
     metrics.gauge(
-        "skein_route_waiting_requests", "Requests that wait for a replica.", of.getHeld(), labels);
-    metrics.counter("skein_route_refused_total", "Requests turned away.", of.getRefused(), labels);
+        "skein_route_waiting_requests", "Requests waiting for a replica.", of.getHeld(), labels);
+    metrics.counter("skein_route_refused_total", "Rejected requests.", of.getRefused(), labels);
     metrics.counter(
         "skein_route_retries_total",
         "Failed attempts to reach a replica.",
@@ -70,7 +74,7 @@ public final class RouteMetrics {
     if (of.getLatencyNanos() > 0) {
       metrics.histogram(
           "skein_route_latency_seconds",
-          "Time until a replica began its answer.",
+          "Time until a replica started its response.",
           LatencyHistogram.of(of.getLatencyBucketsList(), of.getLatencyNanos()),
           labels);
     }

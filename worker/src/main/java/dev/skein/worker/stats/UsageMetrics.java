@@ -22,19 +22,19 @@ public final class UsageMetrics {
     String[] labels = {"service", task.assignment().getServiceName(), "task", task.id()};
     metrics.counter(
         "skein_task_cpu_seconds_total",
-        "Processor time of the task.",
+        "CPU time used by the task.",
         usage.cpuTime().toNanos() / 1e9,
         labels);
     metrics.gauge(
         "skein_task_memory_bytes",
-        "Memory of the task, without caches.",
+        "Task memory usage, excluding caches.",
         usage.memoryBytes(),
         labels);
     var limit = task.spec().getResources().getLimits().getMemoryBytes();
     if (limit > 0) {
       metrics.gauge("skein_task_memory_limit_bytes", "Memory limit of the task.", limit, labels);
     }
-    metrics.gauge("skein_task_processes", "Processes of the task.", usage.processes(), labels);
+    metrics.gauge("skein_task_processes", "Processes in the task.", usage.processes(), labels);
     metrics.counter(
         "skein_task_disk_read_bytes_total", "Bytes read from disks.", usage.readBytes(), labels);
     metrics.counter(
@@ -78,10 +78,13 @@ public final class UsageMetrics {
   private static void port(Metrics metrics, MeshStats.Port port, String... labels) {
     metrics.counter(
         "skein_mesh_connections_total", "Connections from clients.", port.total(), labels);
-    metrics.gauge("skein_mesh_open_connections", "Connections open now.", port.open(), labels);
+    metrics.gauge("skein_mesh_open_connections", "Open connections.", port.open(), labels);
     metrics.gauge(
-        "skein_mesh_waiting_connections", "Clients that wait for a replica.", port.held(), labels);
-    metrics.counter("skein_mesh_refused_total", "Clients turned away.", port.refused(), labels);
+        "skein_mesh_waiting_connections",
+        "Connections waiting for a replica.",
+        port.held(),
+        labels);
+    metrics.counter("skein_mesh_refused_total", "Rejected connections.", port.refused(), labels);
     metrics.counter(
         "skein_mesh_retries_total", "Failed attempts to reach a replica.", port.retries(), labels);
     metrics.counter(
@@ -91,7 +94,7 @@ public final class UsageMetrics {
     if (port.latency().sumSeconds() > 0) {
       metrics.histogram(
           "skein_mesh_latency_seconds",
-          "Time until a replica took the connection, or began its HTTP answer. Only the proxy's.",
+          "Time until a replica accepted the connection or started its HTTP response (proxy only).",
           port.latency(),
           labels);
     }

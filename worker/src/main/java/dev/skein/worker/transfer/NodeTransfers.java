@@ -356,10 +356,10 @@ public final class NodeTransfers implements AutoCloseable {
   /// Reports the bytes that went to other nodes and came from them.
   public void report(Metrics metrics) {
     metrics.counter(
-        "skein_transfer_sent_bytes_total", "Bytes of images sent to other nodes.", sent.sum());
+        "skein_transfer_sent_bytes_total", "Image bytes sent to other nodes.", sent.sum());
     metrics.counter(
         "skein_transfer_received_bytes_total",
-        "Bytes of images received from other nodes.",
+        "Image bytes received from other nodes.",
         received.sum());
   }
 

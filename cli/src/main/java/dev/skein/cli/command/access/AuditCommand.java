@@ -32,14 +32,15 @@ public final class AuditCommand {
   public static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS]",
-            "Show who changed what, and what was refused. A manager shows the records of all"
-                + " nodes, a worker its own. Filters: action, node, outcome, target, user.")
+            "Show the audit log of changes and rejected requests. A manager shows the"
+                + " records of all nodes; a worker shows only its own. Filters: action, node,"
+                + " outcome, target, user.")
         .flags(
             ListingFlags.FILTER,
             ListingFlags.FORMAT,
             Flag.string("since", "string", "Show only records since this time"),
             Flag.string("until", "string", "Show only records until this time"),
-            Flag.string("tail", 'n', "number", "Show this many of the latest records")
+            Flag.string("tail", 'n', "number", "Number of recent records to show")
                 .byDefault(Integer.toString(TAIL_DEFAULT)))
         .examples(
             "skein audit",

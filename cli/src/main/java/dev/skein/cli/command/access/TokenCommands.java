@@ -34,26 +34,22 @@ public final class TokenCommands {
 
   public static Group group() {
     return new Group(
-        "Manage the tokens and browser sessions of users",
+        "Manage API tokens and browser sessions",
         new Entry("create", "Create a token for a user", TokenCommands::create),
-        Entry.ls("List the tokens and sessions", TokenCommands::ls),
-        new Entry("confirm", "Keep tokens that a restore has brought back", TokenCommands::confirm),
+        Entry.ls("List tokens and sessions", TokenCommands::ls),
+        new Entry("confirm", "Confirm tokens after a restore", TokenCommands::confirm),
         Entry.rm("Revoke tokens and sessions", TokenCommands::rm));
   }
 
   private static Leaf create() {
     return Leaf.of(
             "[OPTIONS] USER",
-            "Create a token for a user, and print it. It can't be shown again: the managers keep"
-                + " only its hash.")
+            "Create and print an API token for a user. The token is shown only once,"
+                + " because the managers store only its hash.")
         .flags(
-            Flag.of(
-                    "expires",
-                    "duration",
-                    "How long it is valid, or 'never'",
-                    TokenCommands::lifetime)
+            Flag.of("expires", "duration", "Token lifetime, or 'never'", TokenCommands::lifetime)
                 .byDefault("90d"),
-            Flag.string("description", "string", "What it is for"))
+            Flag.string("description", "string", "Token description"))
         .naming(UserCommands.NAMING)
         .examples(
             "skein token create alice",
@@ -89,7 +85,7 @@ public final class TokenCommands {
   }
 
   private static Leaf ls() {
-    return Leaf.of("[OPTIONS]", "List the tokens, and the links and sessions of the dashboard.")
+    return Leaf.of("[OPTIONS]", "List API tokens, dashboard login links and browser sessions.")
         .flags(ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples("skein token ls", "skein token ls --format '{{.User}} {{.ExpiresAt}}'")
         .readOnly()
@@ -174,8 +170,9 @@ public final class TokenCommands {
   private static Leaf rm() {
     return Leaf.of(
             "TOKEN [TOKEN...]",
-            "Revoke tokens, links or sessions, by their ids or by the tokens themselves. It takes"
-                + " effect at once, also on open streams and on the sessions made with a token.")
+            "Revoke tokens, login links or sessions, by ID or token value. This"
+                + " immediately closes their open streams and any sessions created with the"
+                + " tokens.")
         .naming(new Naming(PATH, "ID"))
         .examples("skein token rm 3k9x0c2v7b1n5m8q4w6e2r0t1")
         .calls(

@@ -40,39 +40,46 @@ public final class UserCommands {
   static final Naming NAMING = new Naming(PATH, "Spec.Name");
 
   private static final String KINDS = "network, secret, config, volume, image, host or port";
-  private static final Flag ROLE =
-      Flag.choice("role", "What the user may do", "viewer", "deployer", "admin");
+  private static final Flag ROLE = Flag.choice("role", "User role", "viewer", "deployer", "admin");
   private static final Flag STACK =
       Flag.list(
           "stack",
           "list",
-          "A stack that a deployer manages or a viewer sees, or a pattern like 'pr-*'");
+          "Stack that a deployer can manage or a viewer can see; accepts patterns like"
+              + " 'pr-*'");
   private static final Flag SHARE =
-      Flag.list("share", "list", "KIND:NAME that a deployer's services may use: a " + KINDS)
+      Flag.list(
+              "share",
+              "list",
+              "Grant a deployer access to a shared resource (KIND:NAME); KIND is " + KINDS)
           .reading(UserCommands::share);
   private static final Flag GROUP =
-      Flag.list("sso-group", "list", "A group at the provider whose members sign in as this user");
+      Flag.list("sso-group", "list", "Allow a single sign-on group to sign in as this user");
   private static final Flag EMAIL =
-      Flag.list("sso-email", "list", "A verified address, or @DOMAIN, that signs in as this user")
+      Flag.list(
+              "sso-email",
+              "list",
+              "Allow a verified email address or @DOMAIN to sign in as this user")
           .reading(LetterCase::lower);
 
   private UserCommands() {}
 
   public static Group group() {
     return new Group(
-        "Manage users: who may see the cluster, deploy stacks, or do everything",
+        "Manage users and role-based access control",
         new Entry("create", "Create a user", UserCommands::create),
-        Entry.ls("List the users", UserCommands::ls),
-        new Entry("update", "Change a user's role, stacks or shares", UserCommands::update),
+        Entry.ls("List users", UserCommands::ls),
+        new Entry("update", "Update a user's role, stacks or grants", UserCommands::update),
         Entry.rm("Remove users and their tokens", UserCommands::rm),
-        new Entry("whoami", "Show who you are to the cluster", UserCommands::whoami));
+        new Entry("whoami", "Show the current user", UserCommands::whoami));
   }
 
   private static Leaf create() {
     return Leaf.of(
             "[OPTIONS] NAME",
-            "Create a user. A viewer sees the cluster without its secrets, a deployer manages"
-                + " stacks, and an admin may do everything. 'skein token create' lets the user in.")
+            "Create a user. A viewer has read-only access without secrets, a deployer"
+                + " manages stacks, and an admin has full access. Run 'skein token create' to"
+                + " give the user a login token.")
         .flags(ROLE, STACK, SHARE, GROUP, EMAIL)
         .examples(
             "skein user create alice --role viewer",
@@ -99,7 +106,7 @@ public final class UserCommands {
   }
 
   private static Leaf ls() {
-    return Leaf.of("[OPTIONS]", "List the users. Filters: id, name, label.")
+    return Leaf.of("[OPTIONS]", "List users. Filters: id, name, label.")
         .flags(ListingFlags.FILTER, ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples("skein user ls")
         .readOnly()
@@ -131,20 +138,21 @@ public final class UserCommands {
   private static Leaf update() {
     return Leaf.of(
             "[OPTIONS] USER",
-            "Change a user's role, stacks or shares. It takes effect at once, and ends the user's"
-                + " open streams. A user who becomes a viewer loses the shares, and one who becomes"
-                + " an admin also the list of stacks.")
+            "Update a user's role, stacks or grants. Changes apply immediately and close"
+                + " the user's open streams. Changing the role to viewer clears the grants."
+                + " Changing it to admin clears both grants and stacks.")
         .flags(
             ROLE,
-            STACK.named("stack-add", "Add a stack"),
-            STACK.named("stack-rm", "Take a stack away"),
-            SHARE.named("share-add", "Add a share, as KIND:NAME"),
-            SHARE.named("share-rm", "Take a share away"),
-            GROUP.named("sso-group-add", "Let a group at the provider sign in as this user"),
-            GROUP.named("sso-group-rm", "Take a group away, and end its members' sessions"),
+            STACK.named("stack-add", "Grant access to a stack"),
+            STACK.named("stack-rm", "Revoke access to a stack"),
+            SHARE.named("share-add", "Grant access to a shared resource (KIND:NAME)"),
+            SHARE.named("share-rm", "Revoke access to a shared resource"),
+            GROUP.named("sso-group-add", "Allow a single sign-on group to sign in as this user"),
+            GROUP.named("sso-group-rm", "Remove a group and end its sessions"),
             EMAIL.named(
-                "sso-email-add", "Let a verified address, or @DOMAIN, sign in as this user"),
-            EMAIL.named("sso-email-rm", "Take an address away, and end its sessions"))
+                "sso-email-add",
+                "Allow a verified email address or @DOMAIN to sign in as this user"),
+            EMAIL.named("sso-email-rm", "Remove an email address and end its sessions"))
         .naming(NAMING)
         .examples("skein user update ci --stack-add blog --share-rm network:database")
         .calls(
@@ -223,14 +231,15 @@ public final class UserCommands {
   }
 
   private static Leaf rm() {
-    return Leaf.of("USER [USER...]", "Remove users with their tokens and sessions, at once.")
+    return Leaf.of(
+            "USER [USER...]", "Remove users and immediately revoke their tokens and sessions.")
         .naming(NAMING)
         .examples("skein user rm alice")
         .calls(ForEachArgument.removing(PATH));
   }
 
   private static Leaf whoami() {
-    return Leaf.of("[OPTIONS]", "Show who you are to the cluster, and what you may do.")
+    return Leaf.of("[OPTIONS]", "Show your user name and permissions.")
         .flags(ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only the name"))
         .examples("skein user whoami", "skein user whoami --format '{{.Role}}'")
         .calls(

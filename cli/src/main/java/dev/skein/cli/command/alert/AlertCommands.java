@@ -9,12 +9,12 @@ public final class AlertCommands {
 
   public static Group group() {
     return new Group(
-        "Show the cluster's problems, and manage who is told of them",
-        Entry.ls("List the problems", ProblemListCommand::leaf),
-        new Entry("channel", "Manage the receivers of notifications", ChannelCommands::group),
+        "Show problems and manage alerts",
+        Entry.ls("List problems", ProblemListCommand::leaf),
+        new Entry("channel", "Manage notification channels", ChannelCommands::group),
         new Entry("test", "Send a test message to channels", ChannelCommands::test),
-        new Entry("mute", "Keep problems from the channels for a time", MuteCommands::mute),
-        new Entry("unmute", "End a mute", MuteCommands::unmute),
-        new Entry("mutes", "List the mutes", MuteCommands::ls));
+        new Entry("mute", "Mute alerts temporarily", MuteCommands::mute),
+        new Entry("unmute", "Unmute alerts", MuteCommands::unmute),
+        new Entry("mutes", "List mutes", MuteCommands::ls));
   }
 }

@@ -41,22 +41,23 @@ final class ChannelCommands {
 
   static Group group() {
     return new Group(
-        "Manage the receivers of notifications",
+        "Manage notification channels",
         new Entry("add", "Add a channel", ChannelCommands::add),
-        Entry.ls("List the channels", ChannelCommands::ls),
+        Entry.ls("List channels", ChannelCommands::ls),
         Entry.rm("Remove channels", ChannelCommands::rm));
   }
 
   private static Leaf add() {
     return Leaf.of(
             "[OPTIONS] NAME URL",
-            "Add a channel that is told of the cluster's problems. URL is a webhook, an ntfy topic,"
-                + " or smtp://USER:PASSWORD@HOST:PORT?from=ADDRESS&to=ADDRESS. It is a secret and"
-                + " is never shown again; with - it is read from standard input.")
+            "Add a notification channel for alerts. URL is a webhook, an ntfy topic, or"
+                + " smtp://USER:PASSWORD@HOST:PORT?from=ADDRESS&to=ADDRESS. Skein treats the"
+                + " URL as a secret and never shows it again. Use - to read it from standard"
+                + " input.")
         .flags(
             Flag.choice(
                 "format",
-                "What the receiver takes; by default the URL decides, and otherwise json",
+                "Message format; by default the URL decides, and otherwise json",
                 "slack",
                 "discord",
                 "telegram",
@@ -64,7 +65,8 @@ final class ChannelCommands {
                 "json",
                 "mail",
                 "heartbeat"),
-            Flag.duration("after", "How long a problem must last").byDefault("30s"))
+            Flag.duration("after", "How long a problem must last before an alert is sent")
+                .byDefault("30s"))
         // The usual error for a surplus argument would quote the URL.
         .arguments(2, Integer.MAX_VALUE)
         .examples(
@@ -105,7 +107,7 @@ final class ChannelCommands {
   }
 
   private static Leaf ls() {
-    return Leaf.of("[OPTIONS]", "List the channels, and say why one fails.")
+    return Leaf.of("[OPTIONS]", "List channels and their delivery errors.")
         .flags(ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples("skein alert channel ls")
         .readOnly()
@@ -145,7 +147,7 @@ final class ChannelCommands {
   }
 
   private static Leaf rm() {
-    return Leaf.of("CHANNEL [CHANNEL...]", "Remove channels, with the messages that wait for them.")
+    return Leaf.of("CHANNEL [CHANNEL...]", "Remove channels and discard their queued messages.")
         .naming(NAMING)
         .examples("skein alert channel rm chat")
         .calls(
@@ -162,8 +164,8 @@ final class ChannelCommands {
   static Leaf test() {
     return Leaf.of(
             "[CHANNEL...]",
-            "Let the leader send a test message to the channels, or to all of them. The exit code"
-                + " is 1 if a receiver does not take it.")
+            "Send a test message from the leader to the given channels, or to all"
+                + " channels. The exit code is 1 if a delivery fails.")
         .naming(NAMING)
         .examples("skein alert test", "skein alert test chat")
         .calls(ClientAction.needing("alerts", ChannelCommands::send));

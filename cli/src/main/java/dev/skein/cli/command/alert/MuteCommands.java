@@ -30,10 +30,10 @@ final class MuteCommands {
   static Leaf mute() {
     return Leaf.of(
             "[OPTIONS] [SUBJECT]",
-            "Keep problems from all channels for a time. SUBJECT is a problem's id, a type of"
-                + " problems or an object's name. Without it, all problems are muted.")
+            "Mute alerts temporarily on all channels. SUBJECT is a problem ID, a problem"
+                + " type or an object name. Omit it to mute all problems.")
         .flags(
-            Flag.of("for", "duration", "How long, up to 3650d", GoDuration::parseWithDays)
+            Flag.of("for", "duration", "Mute duration, up to 3650d", GoDuration::parseWithDays)
                 .byDefault("1h"))
         .examples(
             "skein alert mute --for 2h",
@@ -60,7 +60,9 @@ final class MuteCommands {
   }
 
   static Leaf unmute() {
-    return Leaf.of("[SUBJECT]", "End the mute of a subject, or the mute that was made without one.")
+    return Leaf.of(
+            "[SUBJECT]",
+            "Unmute SUBJECT. Omit SUBJECT to remove the mute that covers all problems.")
         .examples("skein alert unmute", "skein alert unmute w1")
         .calls(ClientAction.needing("alerts", MuteCommands::end));
   }
@@ -74,7 +76,7 @@ final class MuteCommands {
   }
 
   static Leaf ls() {
-    return Leaf.of("[OPTIONS]", "List the mutes, with the problems that they match now.")
+    return Leaf.of("[OPTIONS]", "List mutes and the problems they currently match.")
         .flags(ListingFlags.FORMAT)
         .examples("skein alert mutes")
         .readOnly()

@@ -25,8 +25,8 @@ final class ProblemListCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS]",
-            "List the cluster's problems, each with its beginning, cause and repair. Causes come"
-                + " before what follows from them.")
+            "List current problems with their start time, cause and fix. Root causes are"
+                + " listed first.")
         .flags(ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples("skein alert ls", "skein alert ls --format json")
         .readOnly()

@@ -26,17 +26,17 @@ import java.util.regex.Pattern;
 /// `skein capacity`
 public final class CapacityCommand {
   static final Flag RANGE =
-      Flag.string("range", "duration", "Use only this much of the history, from 1m to 35d");
+      Flag.string("range", "duration", "Length of history to analyze, from 1m to 35d");
   static final Flag MIN_HISTORY =
-      Flag.string("min-history", "duration", "History that advice needs (default 24h)");
+      Flag.string("min-history", "duration", "Minimum history for a recommendation (default 24h)");
 
   private CapacityCommand() {}
 
   public static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] [SERVICE...]",
-            "Show the typical and the peak use of services and nodes, and the reservations that"
-                + " services should have. Nothing changes without --apply.")
+            "Show typical and peak CPU and memory usage of services and nodes, and"
+                + " recommend reservations. Nothing changes without --apply.")
         .flags(
             RANGE,
             MIN_HISTORY,

@@ -24,14 +24,14 @@ import java.util.List;
 public final class ConsolidateByUsage {
   private static final List<Flag> OWN_FLAGS =
       List.of(
-          Flag.list("without", "node", "By usage: plan as if this node were gone"),
+          Flag.list("without", "node", "With --by usage, plan without this node"),
           Flag.of(
               "load",
               "factor",
-              "By usage: plan for this multiple of the load",
+              "With --by usage, multiply the load by this factor",
               text -> Flag.readDecimal(text, 0.01, 100, "from 0.01 to 100")),
-          Flag.bool("keep-volumes", "By usage: leave replicas with volumes where they are"),
-          Flag.bool("moves", "By usage: print only the moves, as a table or as CSV"),
+          Flag.bool("keep-volumes", "With --by usage, do not move replicas that have volumes"),
+          Flag.bool("moves", "With --by usage, print only the moves, as a table or CSV"),
           CapacityCommand.RANGE,
           CapacityCommand.MIN_HISTORY);
 

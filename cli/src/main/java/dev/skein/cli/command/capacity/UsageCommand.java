@@ -35,13 +35,14 @@ public final class UsageCommand {
   public static Leaf command() {
     return Leaf.of(
             "[OPTIONS]",
-            "Show what a service, a stack, a node or all nodes have used, for up to five weeks.")
+            "Show up to five weeks of CPU and memory usage for a service, a stack, a"
+                + " node or all nodes.")
         .flags(
             Flag.string("service", "name", "Show this service"),
-            Flag.string("stack", "name", "Show the sum of this stack's services"),
+            Flag.string("stack", "name", "Show the total for this stack"),
             Flag.string("node", "name", "Show this node"),
-            Flag.string("range", "duration", "Show this much time, from 5m to 35d").byDefault("1h"),
-            Flag.choice("format", "Print a table, or every step as JSON", "table", "json"))
+            Flag.string("range", "duration", "Time range, from 5m to 35d").byDefault("1h"),
+            Flag.choice("format", "Print a table, or all data points as JSON", "table", "json"))
         .examples(
             "skein usage",
             "skein usage --service web --range 7d",

@@ -34,33 +34,33 @@ public final class ClusterCommands {
           Flag.string(
               "package",
               "path",
-              "The nodes' Debian package, or a directory with one for each architecture"),
+              "Debian package to install, or a directory with one per architecture"),
           Flag.pairs(
-              "advertise-addr", "The address at which other nodes reach a machine (HOST=IP)"),
-          Flag.choice("managers", "Most managers that the cluster is to get", "1", "3", "5", "7"));
+              "advertise-addr", "Address that a machine advertises to other nodes (HOST=IP)"),
+          Flag.choice("managers", "Maximum number of managers", "1", "3", "5", "7"));
 
   private ClusterCommands() {}
 
   public static Group group() {
     return new Group(
-        "Make a cluster of machines that you reach with ssh",
+        "Set up a cluster over SSH",
         new Entry(
-            "create",
-            "Install Skein on machines, and make them a cluster",
-            ClusterCommands::create));
+            "create", "Install Skein on machines and create a cluster", ClusterCommands::create));
   }
 
   private static Leaf create() {
     return Leaf.of(
             "[OPTIONS] NAME [USER@]HOST [[USER@]HOST...]",
-            "Check Debian or Ubuntu machines over ssh, install Skein, and make them an encrypted"
-                + " cluster with up to five managers. NAME becomes the current context. Repeat the"
-                + " command after an interruption.")
+            "Create an encrypted cluster with up to five managers. The command checks"
+                + " Debian or Ubuntu machines over SSH, installs Skein, and makes NAME the"
+                + " current context. If interrupted, run it again to resume.")
         .arguments(2, MACHINES_MAX + 1)
         .flags(FLAGS)
         .flags(
             Flag.string(
-                "witness", "[user@]host", "A further machine that only votes, and runs no tasks"),
+                "witness",
+                "[user@]host",
+                "Additional manager that counts toward quorum but runs no tasks"),
             SwarmCommands.POOL,
             SwarmCommands.AUTOPILOT)
         .examples(
@@ -74,8 +74,9 @@ public final class ClusterCommands {
   public static Leaf addNode() {
     return Leaf.of(
             "[OPTIONS] [USER@]HOST [[USER@]HOST...]",
-            "Check Debian or Ubuntu machines over ssh, install the cluster's version of Skein, and"
-                + " join them. As soon as three nodes can be managers, they become managers.")
+            "Add Debian or Ubuntu machines to the cluster. The command checks them over"
+                + " SSH and installs the Skein version that the cluster runs. Once three nodes"
+                + " qualify as managers, they are promoted automatically.")
         .arguments(1, MACHINES_MAX)
         .flags(FLAGS)
         .examples("skein node add root@203.0.113.4")

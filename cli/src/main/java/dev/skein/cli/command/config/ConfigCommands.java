@@ -67,12 +67,12 @@ public enum ConfigCommands {
 
   public Group group() {
     return new Group(
-        worded("Manage {noun}s: small files that the swarm gives to tasks"),
+        worded("Manage {noun}s: small files that the swarm delivers to tasks"),
         new Entry("create", worded("Create a {noun} from a file"), this::create),
         new Entry(
             "update", worded("Replace a {noun}'s data and update its services"), this::update),
-        Entry.ls(worded("List the {noun}s"), this::ls),
-        new Entry("inspect", worded("Show everything about {noun}s"), this::inspect),
+        Entry.ls(worded("List {noun}s"), this::ls),
+        new Entry("inspect", worded("Show detailed information on {noun}s"), this::inspect),
         Entry.rm(worded("Remove {noun}s"), this::rm));
   }
 
@@ -81,8 +81,8 @@ public enum ConfigCommands {
             worded("[OPTIONS] {NOUN} FILE|-"),
             worded("Create a {noun} from a file or standard input."))
         .flags(
-            Flag.pairs("label", 'l', worded("Label of the {noun} (KEY=VALUE)")),
-            Flag.choice("template-driver", "Expand the data as a template for each task", "golang"))
+            Flag.pairs("label", 'l', worded("Set a label (KEY=VALUE)")),
+            Flag.choice("template-driver", "Render the data as a template for each task", "golang"))
         .examples(
             worded("skein {noun} create {name} ./{name}"),
             worded("date | skein {noun} create now -"))
@@ -114,8 +114,9 @@ public enum ConfigCommands {
     return Leaf.of(
             worded("[OPTIONS] {NOUN} FILE|-"),
             worded(
-                "Make a new version of a {noun}, and wait until its services have replaced their"
-                    + " tasks. A service's rollback gets the former version."))
+                "Create a new version of a {noun}, and wait until the services that use it"
+                    + " have replaced their tasks. Rolling back a service returns it to the"
+                    + " previous version."))
         .flags(ServiceFlags.DETACH, ServiceFlags.QUIET)
         .naming(naming)
         .examples(worded("skein {noun} update {name} ./{name}"))
@@ -178,7 +179,7 @@ public enum ConfigCommands {
   }
 
   private Leaf ls() {
-    return Leaf.of("[OPTIONS]", worded("List the {noun}s."))
+    return Leaf.of("[OPTIONS]", worded("List {noun}s."))
         .flags(ListingFlags.FILTER, ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples(worded("skein {noun} ls"), worded("skein {noun} ls --filter label=tier=front -q"))
         .readOnly()
@@ -206,7 +207,7 @@ public enum ConfigCommands {
   private Leaf inspect() {
     return Leaf.of(
             worded("[OPTIONS] {NOUN} [{NOUN}...]"),
-            worded("Show everything about {noun}s, as JSON."))
+            worded("Show detailed information on {noun}s, as JSON."))
         .flags(InspectPrinter.FORMAT, InspectPrinter.PRETTY)
         .naming(naming)
         .examples(worded("skein {noun} inspect --pretty {name}"))

@@ -38,10 +38,10 @@ public final class ContextCommands {
 
   private static final List<Flag> SETTINGS =
       List.of(
-          Flag.string("description", "string", "What the context is for"),
-          Flag.string("host", 'H', "string", "The daemon: ssh://USER@HOST or unix:///PATH"),
+          Flag.string("description", "string", "Context description"),
+          Flag.string("host", 'H', "string", "Daemon address: ssh://USER@HOST or unix:///PATH"),
           Flag.list(
-              "docker", "key=value", "The daemon with its TLS files: host=…,ca=…,cert=…,key=…"));
+              "docker", "key=value", "Daemon address and TLS files: host=…,ca=…,cert=…,key=…"));
 
   private static final List<String> KEYS =
       List.of("host", "ca", "cert", "key", "from", "skip-tls-verify");
@@ -50,18 +50,18 @@ public final class ContextCommands {
 
   public static Group group() {
     return new Group(
-        "Manage contexts: names for the daemons that you talk to",
+        "Manage contexts (saved connections to clusters)",
         new Entry("create", "Create a context", ContextCommands::create),
         Entry.ls("List contexts", ContextCommands::list),
-        new Entry("use", "Choose the context for later commands", ContextCommands::use),
-        new Entry("show", "Print the current context's name", ContextCommands::show),
-        new Entry("inspect", "Show contexts in detail", ContextCommands::inspect),
-        new Entry("update", "Change a context", ContextCommands::update),
+        new Entry("use", "Set the current context", ContextCommands::use),
+        new Entry("show", "Print the name of the current context", ContextCommands::show),
+        new Entry("inspect", "Show detailed information on contexts", ContextCommands::inspect),
+        new Entry("update", "Update a context", ContextCommands::update),
         Entry.rm("Remove contexts", ContextCommands::remove));
   }
 
   private static Leaf create() {
-    return Leaf.of("[OPTIONS] CONTEXT", "Create a context. It keeps copies of its TLS files.")
+    return Leaf.of("[OPTIONS] CONTEXT", "Create a context. TLS files are copied into the context.")
         .flags(SETTINGS)
         .flags(Flag.string("from", "context", "Copy this context (default the current one)"))
         .examples(
@@ -80,7 +80,8 @@ public final class ContextCommands {
 
   private static Leaf update() {
     return Leaf.of(
-            "[OPTIONS] CONTEXT", "Change a context. A new daemon replaces the TLS files too.")
+            "[OPTIONS] CONTEXT",
+            "Update a context. Changing the daemon address also replaces the TLS files.")
         .flags(SETTINGS)
         .naming(Naming.CONTEXTS)
         .examples("skein context update prod --host ssh://root@10.0.0.6")
@@ -181,10 +182,10 @@ public final class ContextCommands {
   private record Row(String name, String description, String host, String error) {}
 
   private static Leaf list() {
-    return Leaf.of("[OPTIONS]", "List the contexts. A star marks the current one.")
+    return Leaf.of("[OPTIONS]", "List contexts. An asterisk marks the current context.")
         .flags(
-            Flag.string("format", "string", "Print with a template, or as 'json'"),
-            Flag.bool("quiet", 'q', "Only show names"))
+            Flag.string("format", "string", "Output format: 'json' or a Go template"),
+            Flag.bool("quiet", 'q', "Print only names"))
         .examples("skein context ls")
         .does(
             (context, arguments) -> {
@@ -219,7 +220,7 @@ public final class ContextCommands {
   }
 
   private static Leaf use() {
-    return Leaf.of("CONTEXT", "Choose the context for later commands; 'default' chooses none.")
+    return Leaf.of("CONTEXT", "Set the current context. Use 'default' to unset it.")
         .naming(Naming.CONTEXTS)
         .examples("skein context use prod", "skein context use default")
         .does(
@@ -235,7 +236,7 @@ public final class ContextCommands {
   }
 
   private static Leaf show() {
-    return Leaf.of("", "Print the name of the context that commands use.")
+    return Leaf.of("", "Print the name of the current context.")
         .examples("skein context show")
         .does(
             (context, arguments) -> {
@@ -245,7 +246,9 @@ public final class ContextCommands {
   }
 
   private static Leaf inspect() {
-    return Leaf.of("[OPTIONS] [CONTEXT...]", "Show contexts, by default the current one.")
+    return Leaf.of(
+            "[OPTIONS] [CONTEXT...]",
+            "Show detailed information on the given contexts, or the current context.")
         .flags(InspectPrinter.FORMAT)
         .naming(Naming.CONTEXTS)
         .examples("skein context inspect --format '{{.Endpoints.docker.Host}}' prod")
@@ -293,7 +296,7 @@ public final class ContextCommands {
 
   private static Leaf remove() {
     return Leaf.of("[OPTIONS] CONTEXT [CONTEXT...]", "Remove contexts with their TLS files.")
-        .flags(Flag.bool("force", 'f', "Also remove the current context"))
+        .flags(Flag.bool("force", 'f', "Allow removing the current context"))
         .naming(Naming.CONTEXTS)
         .examples("skein context rm staging")
         .does(

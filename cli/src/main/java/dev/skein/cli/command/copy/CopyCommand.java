@@ -37,13 +37,14 @@ public final class CopyCommand {
   public static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] SOURCE DESTINATION",
-            "Copy files to or from a task or a volume, on whichever node it is. One side is"
-                + " SERVICE[.SLOT]:PATH, TASK:PATH or volume:NAME:PATH. The other is a local path,"
-                + " or - for a tar stream. A source that ends in /. stands for a directory's"
-                + " content.")
+            "Copy files to or from a task or volume on any node. One argument is"
+                + " SERVICE[.SLOT]:PATH, TASK:PATH or volume:NAME:PATH. The other is a local"
+                + " path, or - for a tar stream. End SOURCE with /. to copy only the contents"
+                + " of a directory.")
         .flags(
-            Flag.string("node", "string", "The node that has the volume, or is to get it"),
-            Flag.bool("old", "Read the volume's latest old copy, or the one with that id"))
+            Flag.string("node", "string", "Node that stores or receives the volume"),
+            Flag.bool(
+                "old", "Read the latest retained copy of the volume, or the copy whose ID is NAME"))
         .examples(
             "skein cp ./pg/. volume:shop_db:/",
             "skein cp web.2:/etc/nginx .",

@@ -39,19 +39,20 @@ public final class VmExportCommand {
 
   public static Group group() {
     return new Group(
-        "Export virtual machines. `skein service` manages them.",
-        new Entry("export", "Write a machine to a qcow2 file or an OVA", VmExportCommand::leaf));
+        "Export virtual machines (VMs). Use `skein service` to manage them.",
+        new Entry("export", "Export a VM to a qcow2 or OVA file", VmExportCommand::leaf));
   }
 
   private static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] SERVICE[.SLOT] FILE",
-            "Write one instant of a running or stopped virtual machine to a file that needs"
-                + " neither Skein nor the image. FILE.qcow2 gets one disk, and FILE.ova all disks"
-                + " and the hardware.")
+            "Export a point-in-time copy of a running or stopped VM. The file works"
+                + " without Skein or the original image. FILE.qcow2 contains one disk;"
+                + " FILE.ova contains all disks and the hardware description.")
         .flags(
-            Flag.string("checkpoint", "string", "Export this checkpoint, not the present disks"),
-            Flag.bool("force", "Replace the file if it exists"))
+            Flag.string(
+                "checkpoint", "string", "Export this checkpoint instead of the current disks"),
+            Flag.bool("force", "Overwrite an existing file"))
         .examples("skein vm export erp erp.ova", "skein vm export erp.2 erp.qcow2 --checkpoint old")
         .calls(ClientAction.needing("the export of machines", VmExportCommand::run));
   }

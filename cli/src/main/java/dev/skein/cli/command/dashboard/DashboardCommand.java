@@ -33,10 +33,10 @@ public final class DashboardCommand {
   public static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS]",
-            "Print a link that logs one browser in to the dashboard, and open it. With an ssh://"
-                + " host, forward the dashboard's port until Ctrl-C.")
+            "Print and open a single-use login link for the dashboard. With an ssh://"
+                + " host, forward the dashboard port until you press Ctrl-C.")
         .flags(
-            Flag.string("user", "name", "Make the link for this user (admins only)"),
+            Flag.string("user", "name", "Create the link for this user (admins only)"),
             Flag.bool("no-open", "Only print the link"))
         .examples(
             "skein dashboard",

@@ -29,18 +29,19 @@ public final class DoctorCommand {
   public static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS]",
-            "Check this node, or all nodes from a manager, and say what to do: quorum, ports,"
-                + " clocks, disks, kernel, containerd, certificates, versions and backups. It needs"
-                + " no quorum. It prints the problems, or with --format every check. The exit code"
-                + " is 1 if a check fails, 125 if the daemon does not answer.")
+            "Diagnose problems and suggest fixes. The checks cover quorum, ports,"
+                + " clocks, disks, kernel, containerd, certificates, versions and backups. A"
+                + " manager checks all nodes, even without a quorum; a worker checks itself."
+                + " The exit code is 1 if a check fails, or 125 if the daemon does not"
+                + " respond.")
         .flags(
-            Flag.bool("overlay", "Also run a temporary network, to test UDP between all nodes"),
+            Flag.bool("overlay", "Also test UDP between all nodes, using a temporary network"),
             Flag.bool("strict", "Exit with 1 on warnings too"),
             Flag.string(
                 "format",
                 "string",
-                "Print every check: 'table', 'json', or a template of .Node, .Check, .Result and"
-                    + " .Detail"))
+                "Print all checks, including passed ones: 'table', 'json', or a template"
+                    + " using .Node, .Check, .Result and .Detail"))
         .examples(
             "skein doctor",
             "skein doctor --overlay --format table",

@@ -44,12 +44,11 @@ public final class NetworkDoctorCommand {
   public static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS]",
-            "Test overlay networks from this node to the others, and tell what is missing. A"
-                + " manager runs a temporary network on all nodes; a worker tests the networks of"
+            "Test overlay network connectivity from this node to the others. A manager"
+                + " creates a temporary network on all nodes; a worker tests the networks of"
                 + " its tasks.")
         .flags(
-            Flag.list(
-                "opt", "list", "An option of the temporary network, as for \"network create\""),
+            Flag.list("opt", "list", "Option for the temporary network, as in \"network create\""),
             ListingFlags.FORMAT)
         .examples("skein network doctor", "skein network doctor --opt encrypted")
         .calls(

@@ -52,11 +52,13 @@ public final class SupportBundleCommand {
   public static Leaf leaf() {
     return Leaf.of(
             "[FILE|-]",
-            "Pack the daemon's log, metrics and threads and the doctor's findings into a new zip"
-                + " file. A manager packs those of all nodes, and the cluster's state. Secrets,"
-                + " configs, commands, keys, tokens, logins and the values of variables, labels and"
-                + " options stay out; names, images and addresses go in. What it can't get within"
-                + " two minutes is listed in missing.txt.")
+            "Collect daemon logs, metrics, thread dumps and 'skein doctor' results in a"
+                + " new zip file. On a manager, the bundle covers all nodes and the cluster"
+                + " state. Anything not collected within two minutes is listed in"
+                + " missing.txt.\n\n"
+                + "The bundle includes names, image references and addresses. It excludes"
+                + " secrets, configs, commands, keys, tokens, credentials, and the values of"
+                + " environment variables, labels and options.")
         .examples("skein support-bundle", "skein support-bundle /tmp/outage.zip")
         .does(SupportBundleCommand::run);
   }

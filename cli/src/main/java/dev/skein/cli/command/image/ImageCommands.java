@@ -43,19 +43,18 @@ public final class ImageCommands {
 
   public static Group group() {
     return new Group(
-        "Manage the images of this node and of the cluster",
-        Entry.ls("List the images", ImageCommands::ls),
+        "Manage node and cluster images",
+        Entry.ls("List images", ImageCommands::ls),
         new Entry("pull", "Download an image from a registry", ImageCommands::pull),
-        new Entry(
-            "push", "Copy an image from your builder to the cluster", ImageTransferCommands::push),
+        new Entry("push", "Upload a local image to the cluster", ImageTransferCommands::push),
         new Entry("load", "Load images from an archive", ImageTransferCommands::load),
         new Entry(
             "import",
-            "Make an image of a root file system or a virtual machine",
+            "Create an image from a root file system or a VM",
             ImageTransferCommands::importFiles),
-        new Entry("tag", "Give an image another name", ImageTransferCommands::tag),
-        new Entry("save", "Write images to an archive", ImageTransferCommands::save),
-        new Entry("inspect", "Show everything about images", ImageCommands::inspect),
+        new Entry("tag", "Tag an image", ImageTransferCommands::tag),
+        new Entry("save", "Save images to an archive", ImageTransferCommands::save),
+        new Entry("inspect", "Show detailed information on images", ImageCommands::inspect),
         Entry.rm("Remove images", ImageCommands::rm),
         new Entry("prune", "Remove unused images", ImageCommands::prune));
   }
@@ -63,9 +62,9 @@ public final class ImageCommands {
   private static Leaf ls() {
     return Leaf.of(
             "[OPTIONS] [REPOSITORY[:TAG]]",
-            "List the images of this node, and on a manager also those of the cluster.")
+            "List the images on this node. A manager also lists cluster images.")
         .flags(
-            Flag.bool("cluster", "List the cluster's images, and the nodes that hold them"),
+            Flag.bool("cluster", "List cluster images and the nodes that store them"),
             Flag.bool("digests", "Show digests"),
             ListingFlags.FILTER,
             ListingFlags.FORMAT,
@@ -135,8 +134,8 @@ public final class ImageCommands {
   private static Leaf pull() {
     return Leaf.of(
             "[OPTIONS] NAME[:TAG|@DIGEST]",
-            "Download an image to this node, with your login for its registry.")
-        .flags(Flag.bool("quiet", 'q', "Print only the image's name"))
+            "Download an image to this node, using your registry credentials.")
+        .flags(Flag.bool("quiet", 'q', "Print only the image name"))
         .naming(Naming.IMAGES)
         .examples("skein image pull nginx:1.28")
         .calls(ImageCommands::download);
@@ -170,7 +169,7 @@ public final class ImageCommands {
   }
 
   private static Leaf inspect() {
-    return Leaf.of("[OPTIONS] IMAGE [IMAGE...]", "Show everything about images, as JSON.")
+    return Leaf.of("[OPTIONS] IMAGE [IMAGE...]", "Show detailed information on images, as JSON.")
         .flags(InspectPrinter.FORMAT, InspectPrinter.PRETTY)
         .naming(Naming.IMAGES)
         .examples("skein image inspect --format '{{json .Config.Env}}' nginx:1.28")
@@ -207,7 +206,11 @@ public final class ImageCommands {
             "[OPTIONS] IMAGE [IMAGE...]",
             "Remove images that no container uses from this node, or pushed images from the"
                 + " cluster.")
-        .flags(Flag.bool("force", 'f', "Also if a service names it, or it has several tags"))
+        .flags(
+            Flag.bool(
+                "force",
+                'f',
+                "Remove even if a service references the image or it has several tags"))
         .naming(Naming.IMAGES)
         .examples("skein image rm nginx:1.27")
         .calls(REMOVAL_SECONDS, ForEachArgument.calling(ImageCommands::remove));
@@ -230,12 +233,11 @@ public final class ImageCommands {
   }
 
   private static Leaf prune() {
-    return Leaf.of(
-            "[OPTIONS]", "Remove images without a tag that no container uses and no service names.")
+    return Leaf.of("[OPTIONS]", "Remove untagged images that no container or service uses.")
         .flags(
-            Flag.bool("all", 'a', "Also those with a tag"),
-            Flag.bool("cluster", "Remove the cluster's images instead of this node's"),
-            ListingFlags.FILTER.named("filter", "Only what matches: until=24h, label=KEY[=VALUE]"),
+            Flag.bool("all", 'a', "Also remove unused tagged images"),
+            Flag.bool("cluster", "Prune cluster images instead of images on this node"),
+            ListingFlags.FILTER.named("filter", "Filter images: until=24h, label=KEY[=VALUE]"),
             Confirmation.FORCE)
         .examples(
             "skein image prune --all --filter until=720h", "skein image prune --cluster --all")

@@ -16,15 +16,15 @@ import org.jspecify.annotations.Nullable;
 
 /// `skein image push`, `load`, `import`, `tag` and `save`.
 final class ImageTransferCommands {
-  private static final Flag QUIET = Flag.bool("quiet", 'q', "Show no progress");
+  private static final Flag QUIET = Flag.bool("quiet", 'q', "Suppress progress output");
 
   private ImageTransferCommands() {}
 
   static Leaf push() {
     return Leaf.of(
             "[OPTIONS] NAME[:TAG]",
-            "Copy an image from your Docker, Podman or Buildah to the cluster. Only the layers that"
-                + " the cluster lacks are sent.")
+            "Upload an image from your local Docker, Podman or Buildah to the cluster."
+                + " Only missing layers are sent.")
         .flags(QUIET)
         .examples("skein image push web:1", "SKEIN_BUILDER=podman skein image push web:1")
         .calls(
@@ -39,9 +39,11 @@ final class ImageTransferCommands {
   static Leaf load() {
     return Leaf.of(
             "[OPTIONS]",
-            "Load images from an archive of \"docker save\", an OCI archive or an OCI directory. On"
-                + " a manager they become the cluster's.")
-        .flags(Flag.string("input", 'i', "file", "Read this instead of standard input"), QUIET)
+            "Load images from a \"docker save\" archive, an OCI archive or an OCI"
+                + " directory. Images loaded on a manager are available cluster-wide.")
+        .flags(
+            Flag.string("input", 'i', "file", "Read from this path instead of standard input"),
+            QUIET)
         .examples("skein image load -i web.tar", "docker save web:1 | skein image load")
         .calls(
             (context, arguments, client) -> {
@@ -53,17 +55,17 @@ final class ImageTransferCommands {
   static Leaf importFiles() {
     return Leaf.of(
             "[OPTIONS] FILE|- NAME[:TAG]",
-            "Make an image of a root file system in a tar file, of an OVA, OVF or ISO, or of a disk"
-                + " (qcow2, vmdk, vdi, vhd, vhdx or raw). On a manager it becomes the cluster's.")
+            "Create an image from a root file system tarball, an OVA, OVF or ISO file,"
+                + " or a disk (qcow2, vmdk, vdi, vhd, vhdx or raw). Images imported on a"
+                + " manager are available cluster-wide.")
         .flags(
             Flag.list(
-                "change", 'c', "instruction", "Apply a Dockerfile's CMD, ENV, USER and the like"),
-            Flag.choice(
-                "format",
-                "Take the file as this, whatever its content looks like",
-                "raw",
-                "rootfs"),
-            Flag.string("platform", "string", "The image's platform").byDefault("the daemon's"),
+                "change",
+                'c',
+                "instruction",
+                "Apply a Dockerfile instruction, such as CMD, ENV or USER"),
+            Flag.choice("format", "Override the detected file format", "raw", "rootfs"),
+            Flag.string("platform", "string", "Image platform").byDefault("the daemon's"),
             QUIET)
         .examples(
             "tar -C rootfs -c . | skein image import -c 'CMD [\"/app\"]' - app:1",
@@ -82,7 +84,7 @@ final class ImageTransferCommands {
   }
 
   static Leaf tag() {
-    return Leaf.of("SOURCE[:TAG] TARGET[:TAG]", "Give an image another name.")
+    return Leaf.of("SOURCE[:TAG] TARGET[:TAG]", "Add the tag TARGET to the image SOURCE.")
         .naming(Naming.IMAGES)
         .examples("skein image tag web:1 web:stable")
         .calls(
@@ -97,7 +99,7 @@ final class ImageTransferCommands {
     return Leaf.of(
             "[OPTIONS] IMAGE [IMAGE...]",
             "Write images to an archive that Skein, Docker, Podman and Buildah can load.")
-        .flags(Flag.string("output", 'o', "file", "Write to this instead of standard output"))
+        .flags(Flag.string("output", 'o', "file", "Write to this file instead of standard output"))
         .naming(Naming.IMAGES)
         .examples("skein image save -o web.tar web:1", "skein image save web:1 | gzip > web.tar.gz")
         .calls(

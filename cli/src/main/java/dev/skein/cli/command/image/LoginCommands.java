@@ -27,15 +27,17 @@ public final class LoginCommands {
   public static Leaf login() {
     return Leaf.of(
             "[OPTIONS] [SERVER]",
-            "Log in to a registry, by default Docker Hub. Docker's client shares the login. A"
-                + " service gets it by --with-registry-auth. With --sso, log in to the cluster"
-                + " whose dashboard is at the URL SERVER, through a browser.")
+            "Log in to a registry (Docker Hub by default). The credentials are shared"
+                + " with the Docker CLI; pass them to a service with --with-registry-auth."
+                + " With --sso, log in to a cluster through your browser, giving its dashboard"
+                + " URL as SERVER.")
         .flags(
-            Flag.string("username", 'u', "string", "Name of the user"),
+            Flag.string("username", 'u', "string", "Username"),
             Flag.string("password", 'p', "string", "Password or access token"),
             Flag.bool("password-stdin", "Read the password from standard input"),
-            Flag.bool("sso", "Log in to a cluster instead of a registry"),
-            Flag.bool("no-open", "With --sso: open no browser, and ask for the page's code"))
+            Flag.bool("sso", "Log in to a cluster with single sign-on"),
+            Flag.bool(
+                "no-open", "With --sso, prompt for the login code instead of opening a browser"))
         .examples(
             "skein login",
             "skein login -u deploy --password-stdin ghcr.io < token.txt",
@@ -116,8 +118,9 @@ public final class LoginCommands {
   public static Leaf logout() {
     return Leaf.of(
             "[OPTIONS] [SERVER]",
-            "Forget the login for a registry, by default Docker Hub. Services keep theirs.")
-        .flags(Flag.bool("sso", "Revoke the context's login to a cluster instead"))
+            "Log out from a registry (Docker Hub by default). Services keep their stored"
+                + " credentials.")
+        .flags(Flag.bool("sso", "Revoke the cluster login of the current context instead"))
         .examples("skein logout ghcr.io", "skein logout --sso")
         .does(
             (context, arguments) -> {

@@ -33,17 +33,17 @@ public final class NetworkCommands {
 
   public static Group group() {
     return new Group(
-        "Manage networks, in which services find each other",
+        "Manage networks",
         new Entry("create", "Create an overlay or LAN network", NetworkCreateCommand::leaf),
-        Entry.ls("List the networks", NetworkCommands::ls),
-        new Entry("inspect", "Show everything about networks", NetworkCommands::inspect),
+        Entry.ls("List networks", NetworkCommands::ls),
+        new Entry("inspect", "Show detailed information on networks", NetworkCommands::inspect),
         Entry.rm("Remove networks", NetworkCommands::rm),
         new Entry("prune", "Remove all unused networks", NetworkCommands::prune),
-        new Entry("doctor", "Test the networks from node to node", NetworkDoctorCommand::leaf));
+        new Entry("doctor", "Test overlay connectivity between nodes", NetworkDoctorCommand::leaf));
   }
 
   private static Leaf ls() {
-    return Leaf.of("[OPTIONS]", "List the networks. A worker lists only those that it has joined.")
+    return Leaf.of("[OPTIONS]", "List networks. A worker lists only those that it has joined.")
         .flags(ListingFlags.FILTER, ListingFlags.FORMAT, ListingFlags.NO_TRUNC, ListingFlags.QUIET)
         .examples("skein network ls", "skein network ls --filter dangling=true -q")
         .readOnly()
@@ -68,7 +68,8 @@ public final class NetworkCommands {
   }
 
   private static Leaf inspect() {
-    return Leaf.of("[OPTIONS] NETWORK [NETWORK...]", "Show everything about networks, as JSON.")
+    return Leaf.of(
+            "[OPTIONS] NETWORK [NETWORK...]", "Show detailed information on networks, as JSON.")
         .flags(
             InspectPrinter.FORMAT,
             InspectPrinter.PRETTY,
@@ -131,8 +132,7 @@ public final class NetworkCommands {
   private static Leaf prune() {
     return Leaf.of("[OPTIONS]", "Remove all networks that no service or container uses.")
         .flags(
-            ListingFlags.FILTER.named(
-                "filter", "Remove only what matches label=, label!= or until="),
+            ListingFlags.FILTER.named("filter", "Filter networks: label=, label!= or until="),
             Confirmation.FORCE)
         .examples("skein network prune --force --filter until=24h")
         .calls(

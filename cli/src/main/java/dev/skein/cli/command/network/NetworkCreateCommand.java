@@ -23,25 +23,25 @@ final class NetworkCreateCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] NETWORK",
-            "Create a network. Services in it reach each other by name, on any node. With the"
-                + " driver macvlan or lan-bridge, its tasks are hosts of the nodes' LAN.")
+            "Create a network. Attached services reach each other by name, on any node."
+                + " With the macvlan or lan-bridge driver, tasks appear as hosts on your LAN.")
         .flags(
             Flag.string("driver", 'd', "string", "Driver: overlay, macvlan or lan-bridge")
                 .byDefault("overlay"),
-            Flag.list("subnet", "cidr", "Subnet, or several; by default from the swarm's pool"),
-            Flag.list("gateway", "ip", "Gateway of the subnet; no task gets this address"),
-            Flag.list("ip-range", "cidr", "Part of the subnet that addresses are taken from"),
-            Flag.pairs("aux-address", "Address that no task gets (NAME=IP)"),
-            Flag.bool("attachable", "Let one-off containers join"),
-            Flag.bool("internal", "Give tasks no way out of the swarm"),
-            Flag.bool("ingress", "Create the network of the routing mesh"),
-            Flag.bool("ipv6", "Give tasks an IPv6 address too"),
-            Flag.pairs("label", "Label of the network (KEY=VALUE)"),
+            Flag.list("subnet", "cidr", "Subnet in CIDR format; by default from the swarm's pool"),
+            Flag.list("gateway", "ip", "Gateway address, never assigned to a task"),
+            Flag.list("ip-range", "cidr", "Allocate addresses from this part of the subnet"),
+            Flag.pairs("aux-address", "Exclude an address from allocation (NAME=IP)"),
+            Flag.bool("attachable", "Allow standalone containers to attach"),
+            Flag.bool("internal", "Block traffic to destinations outside the swarm"),
+            Flag.bool("ingress", "Create the routing mesh network"),
+            Flag.bool("ipv6", "Enable IPv6"),
+            Flag.pairs("label", "Network label (KEY=VALUE)"),
             Flag.pairs(
                 "opt",
                 'o',
-                "Option: encrypted, com.docker.network.driver.mtu=BYTES, or for a LAN"
-                    + " parent[.HOSTNAME]=INTERFACE[.VLAN]"))
+                "Driver option: encrypted, com.docker.network.driver.mtu=BYTES, or"
+                    + " parent[.HOSTNAME]=INTERFACE[.VLAN] for a LAN network"))
         .examples(
             "skein network create backend",
             "skein network create --attachable --subnet 10.20.0.0/16 proxy",

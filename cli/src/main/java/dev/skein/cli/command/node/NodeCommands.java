@@ -31,25 +31,26 @@ public final class NodeCommands {
 
   public static Group group() {
     return new Group(
-        "Manage the nodes of a swarm",
-        Entry.ls("List the nodes", NodeListCommand::leaf),
+        "Manage swarm nodes",
+        Entry.ls("List nodes", NodeListCommand::leaf),
         new Entry(
-            "add", "Install Skein on machines over ssh, and join them", ClusterCommands::addNode),
-        new Entry("inspect", "Show everything about nodes", NodeInspectCommand::leaf),
+            "add",
+            "Install Skein over SSH and add machines to the swarm",
+            ClusterCommands::addNode),
+        new Entry("inspect", "Show detailed information on nodes", NodeInspectCommand::leaf),
         new Entry("ps", "List the tasks on nodes", NodeCommands::ps),
-        new Entry("top", "Show what nodes and their tasks use", StatsCommands::node),
-        new Entry("promote", "Make nodes managers", NodeRoleCommands::promote),
-        new Entry("demote", "Make managers workers", NodeRoleCommands::demote),
-        new Entry("lead", "Make a manager the leader", NodeCommands::lead),
+        new Entry("top", "Show live CPU and memory usage of nodes", StatsCommands::node),
+        new Entry("promote", "Promote nodes to managers", NodeRoleCommands::promote),
+        new Entry("demote", "Demote managers to workers", NodeRoleCommands::demote),
+        new Entry("lead", "Transfer leadership to a manager", NodeCommands::lead),
         new Entry("reboot", "Reboot machines one at a time", NodeRebootCommand::leaf),
-        new Entry("update", "Change a node", NodeCommands::update),
+        new Entry("update", "Update a node", NodeCommands::update),
         Entry.rm("Remove nodes from the swarm", NodeCommands::rm));
   }
 
   static Leaf ps() {
     return Leaf.of(
-            "[OPTIONS] [NODE...]",
-            "List the tasks on nodes; without a name, on the node that answers.")
+            "[OPTIONS] [NODE...]", "List the tasks on the given nodes, or on the current node.")
         .flags(TaskListing.FLAGS)
         .naming(Naming.NODES)
         .examples("skein node ps", "skein node ps --filter desired-state=running node-2")
@@ -70,8 +71,8 @@ public final class NodeCommands {
   static Leaf lead() {
     return Leaf.of(
             "NODE",
-            "Hand leadership over to a manager, for example before the leader's machine is"
-                + " restarted: no write has to wait for an election.")
+            "Transfer leadership to a manager. Run this before rebooting the leader, so"
+                + " that writes do not wait for an election.")
         .naming(Naming.NODES)
         .examples("skein node lead node-2")
         .calls(
@@ -101,18 +102,18 @@ public final class NodeCommands {
   }
 
   static Leaf update() {
-    return Leaf.of("[OPTIONS] NODE", "Change a node.")
+    return Leaf.of("[OPTIONS] NODE", "Update a node.")
         .flags(
-            Flag.choice("availability", "Availability of the node", "active", "pause", "drain"),
+            Flag.choice("availability", "Node availability", "active", "pause", "drain"),
             Flag.duration(
                     "drain-deadline",
-                    "How long a drain spares services that would lose too many tasks at once; 0s"
-                        + " moves all tasks at once")
+                    "How long a drain moves tasks gradually to keep services available; 0s moves"
+                        + " all tasks immediately")
                 .byDefault("10m"),
-            Flag.bool("move-volumes", "Let this drain move replicas together with their volumes"),
-            Flag.choice("role", "Role of the node", "worker", "manager"),
-            Flag.pairs("label-add", "Add or change a label (KEY=VALUE)"),
-            Flag.list("label-rm", "list", "Remove a label by its key"),
+            Flag.bool("move-volumes", "Move volumes with their replicas during this drain"),
+            Flag.choice("role", "Node role", "worker", "manager"),
+            Flag.pairs("label-add", "Add or update a label (KEY=VALUE)"),
+            Flag.list("label-rm", "list", "Remove a label by key"),
             Confirmation.FORCE,
             SwarmCommands.EPHEMERAL,
             SwarmCommands.EPHEMERAL_AFTER)
@@ -160,15 +161,16 @@ public final class NodeCommands {
   static Leaf rm() {
     return Leaf.of(
             "[OPTIONS] NODE [NODE...]",
-            "Remove nodes from the swarm. With --uninstall, name one machine as for 'node add': its"
-                + " replicas and volumes move to other nodes, and it is demoted, removed and rid of"
-                + " Skein. Repeat that command after an interruption.")
+            "Remove nodes from the swarm. With --uninstall, give one machine as"
+                + " [USER@]HOST. The command moves its replicas and volumes to other nodes,"
+                + " demotes and removes it, and uninstalls Skein. If interrupted, run it again"
+                + " to resume.")
         .flags(
             Flag.bool(
                 "force",
                 'f',
-                "Remove a node although it is not down; with --uninstall, do not ask"),
-            Flag.bool("uninstall", "Empty the machine, and uninstall Skein there over ssh"))
+                "Remove a node that is not down; with --uninstall, skip confirmation"),
+            Flag.bool("uninstall", "Drain the node and uninstall Skein over SSH"))
         .naming(Naming.NODES)
         .examples(
             "skein node rm node-3",

@@ -17,7 +17,7 @@ final class NodeInspectCommand {
   private NodeInspectCommand() {}
 
   static Leaf leaf() {
-    return Leaf.of("[OPTIONS] self|NODE [NODE...]", "Show everything about nodes, as JSON.")
+    return Leaf.of("[OPTIONS] self|NODE [NODE...]", "Show detailed information on nodes, as JSON.")
         .flags(InspectPrinter.FORMAT, InspectPrinter.PRETTY)
         .naming(Naming.NODES)
         .examples(

@@ -23,7 +23,7 @@ final class NodeListCommand {
   private NodeListCommand() {}
 
   static Leaf leaf() {
-    return Leaf.of("[OPTIONS]", "List the nodes of the swarm.")
+    return Leaf.of("[OPTIONS]", "List nodes in the swarm.")
         .flags(ListingFlags.FILTER, ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples(
             "skein node ls",

@@ -32,15 +32,15 @@ final class NodeRebootCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] [NODE...]",
-            "Reboot machines one at a time: workers, managers, then the leader. Each node is"
-                + " drained first, and the next waits until the services are whole again. Its"
-                + " tasks are replaced, and keep only what is in lasting volumes. Without"
-                + " nodes, follow the running reboot or show how the last one ended.")
+            "Reboot nodes one at a time: workers, managers, then the leader. Skein"
+                + " drains each node first, and waits for services to recover before"
+                + " continuing. Tasks are replaced, so only data in persistent volumes"
+                + " survives. Without NODE, follow the current reboot or show the last result.")
         .flags(
             Flag.bool("all", "Reboot all nodes"),
-            Flag.bool("stop", "End the running reboot, or dismiss a failed one"),
-            Flag.duration("timeout", "The longest time for each step of a node").byDefault("10m"),
-            Flag.bool("detach", 'd', "Do not wait for the end"),
+            Flag.bool("stop", "Stop the current reboot, or dismiss a failed one"),
+            Flag.duration("timeout", "Timeout for each step on a node").byDefault("10m"),
+            Flag.bool("detach", 'd', "Do not wait for completion"),
             Confirmation.FORCE)
         .naming(Naming.NODES)
         .examples("skein node reboot node-2", "skein node reboot --all --timeout 20m")

@@ -23,8 +23,7 @@ import java.util.concurrent.TimeUnit;
 
 /// `skein node promote` and `skein node demote`: both wait until the node has its new role.
 final class NodeRoleCommands {
-  private static final Flag DETACH =
-      Flag.bool("detach", 'd', "Do not wait until the nodes have their new role");
+  private static final Flag DETACH = Flag.bool("detach", 'd', "Do not wait for completion");
   private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
 
   /// Maximum checks of a node's role: about 40 s.
@@ -36,11 +35,11 @@ final class NodeRoleCommands {
   private NodeRoleCommands() {}
 
   static Leaf promote() {
-    return change("Make nodes managers.", "promote", "manager");
+    return change("Promote nodes to managers.", "promote", "manager");
   }
 
   static Leaf demote() {
-    return change("Make managers workers.", "demote", "worker");
+    return change("Demote managers to workers.", "demote", "worker");
   }
 
   private static Leaf change(String description, String word, String role) {

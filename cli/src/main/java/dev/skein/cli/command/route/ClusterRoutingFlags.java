@@ -22,43 +22,51 @@ public final class ClusterRoutingFlags {
 
   public static List<Flag> all() {
     return List.of(
-        Flag.uint("http-port", "Port of the routes' plain HTTP; 80 at first")
-            .reading(Flag::readPositive),
-        Flag.uint("https-port", "Port of the routes' HTTPS; 443 at first")
+        Flag.uint("http-port", "HTTP port for routes (initially 80)").reading(Flag::readPositive),
+        Flag.uint("https-port", "HTTPS port for routes (initially 443)")
             .reading(Flag::readPositive),
         Flag.string(
             "route-nodes",
             "label",
-            "Only nodes with this label (KEY[=VALUE]) serve routes; '' for all"),
+            "Serve routes only on nodes with this label (KEY[=VALUE]); '' for all nodes"),
         Flag.list(
             "trusted-proxy",
             "cidr",
-            "Proxies whose X-Forwarded-* headers are believed; replaces the list, '' for none"),
+            "Trust X-Forwarded-* headers from these proxies; replaces the list, '' for none"),
         Flag.list(
             "proxy-protocol-from",
             "cidr",
-            "Balancers that must send the PROXY protocol; replaces the list, '' for none"),
-        Flag.string("acme-directory", "url", "The ACME directory of the CA; '' for Let's Encrypt"),
-        Flag.string("acme-email", "address", "E-mail address of the account at the CA"),
+            "Require the PROXY protocol from these load balancers; replaces the list, ''"
+                + " for none"),
+        Flag.string("acme-directory", "url", "ACME directory URL; '' for Let's Encrypt"),
+        Flag.string("acme-email", "address", "Email address for the ACME account"),
         Flag.of(
             "acme-ca-root",
             "file",
-            "Root certificate of a private CA's directory (PEM); '' for the system's",
+            "Root certificate (PEM) of a private ACME server; '' for the system roots",
             ClusterRoutingFlags::readRoots),
-        Flag.bool("acme-agree-terms", "Agree to the CA's terms; until then nothing contacts it"),
+        Flag.bool(
+            "acme-agree-terms",
+            "Accept the terms of the ACME CA; required before Skein contacts it"),
         Flag.list(
             "acme-dns-add",
             "zone",
-            "Add or replace a zone for DNS-01:"
+            "Add or replace a zone for DNS-01 challenges:"
                 + " ZONE,rfc2136=SERVER|cloudflare|webhook=URL,secret=NAME"),
-        Flag.list("acme-dns-rm", "zone", "Remove a zone for DNS-01").reading(RouteCheck::host),
-        Flag.string("acme-dns-resolver", "address", "Resolver for DNS-01; '' for the leader's"),
-        Flag.uint("api-port", "The managers' TLS port for tokens and the dashboard; 0 for none"),
-        Flag.list("api-name", "name", "Further names or addresses of that port; '' for none"),
+        Flag.list("acme-dns-rm", "zone", "Remove a DNS-01 zone").reading(RouteCheck::host),
+        Flag.string(
+            "acme-dns-resolver",
+            "address",
+            "DNS resolver for DNS-01 challenges; '' for the leader's resolver"),
+        Flag.uint(
+            "api-port",
+            "TLS port on managers for the token-authenticated API and dashboard; 0 to disable"),
+        Flag.list(
+            "api-name", "name", "Additional host names or addresses for --api-port; '' for none"),
         Flag.of(
             "api-route",
             "host",
-            "Also serve that port as a route of this host; '' for none",
+            "Also serve --api-port as a route on this host name; '' to disable",
             text -> text.isBlank() ? "" : RouteCheck.host(text.strip())));
   }
 

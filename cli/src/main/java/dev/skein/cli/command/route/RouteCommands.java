@@ -33,23 +33,21 @@ public final class RouteCommands {
 
   public static Group group() {
     return new Group(
-        "Show the routes by host name and their certificates",
-        Entry.ls("List the routes", RouteCommands::ls),
+        "Manage HTTP routes and their TLS certificates",
+        Entry.ls("List routes", RouteCommands::ls),
         new Entry(
-            "maintenance",
-            "Show a maintenance page in place of a route",
-            RouteMaintenanceCommand::leaf),
-        new Entry("public", "List all that strangers can reach", RoutePublicCommand::leaf),
-        new Entry("renew", "Order certificates from the CA now", RouteRenewCommand::leaf),
-        new Entry("ca", "Print the root of the internal certificates", RouteCommands::ca));
+            "maintenance", "Serve a maintenance page on a route", RouteMaintenanceCommand::leaf),
+        new Entry("public", "List endpoints that have no access control", RoutePublicCommand::leaf),
+        new Entry("renew", "Renew certificates now", RouteRenewCommand::leaf),
+        new Entry("ca", "Print the root certificate of the internal CA", RouteCommands::ca));
   }
 
   private static Leaf ls() {
     return Leaf.of(
             "[OPTIONS]",
-            "List the routes of all services, with the replicas that answer and the certificates."
-                + " The routes' problems and the latest causes of the statuses 502, 503 and 504"
-                + " follow on standard error.")
+            "List all routes with their available replicas and certificates. Route"
+                + " problems and the latest causes of 502, 503 and 504 responses are printed"
+                + " to standard error.")
         .flags(ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only hosts and paths"))
         .examples("skein route ls", "skein route ls --format '{{.URL}} {{.Problem}}'")
         .readOnly()
@@ -134,8 +132,8 @@ public final class RouteCommands {
   private static Leaf ca() {
     return Leaf.of(
             "",
-            "Print the root certificate of the cluster's own authority for routes, in PEM. Clients"
-                + " that trust it accept the hosts with an internal certificate.")
+            "Print the root certificate (PEM) of the internal CA for routes. Install it"
+                + " on clients so that they trust routes with internal certificates.")
         .examples("skein route ca > skein-routes.crt")
         .readOnly()
         .calls(

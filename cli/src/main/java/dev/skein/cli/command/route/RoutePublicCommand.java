@@ -19,9 +19,9 @@ final class RoutePublicCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS]",
-            "List all that strangers can reach: the routes without a password, a login or an"
-                + " address list, the published ports without an address list, and the services"
-                + " on the network host.")
+            "List endpoints that have no access control: routes without authentication"
+                + " or an allow-list, published ports without an allow-list, and services on"
+                + " the host network.")
         .flags(ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only addresses"))
         .examples("skein route public")
         .readOnly()

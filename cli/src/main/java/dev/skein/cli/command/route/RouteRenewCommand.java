@@ -25,8 +25,9 @@ final class RouteRenewCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] [HOST...]",
-            "Order the hosts' certificates from the CA now, even if they are valid, and wait for"
-                + " the outcome. Without hosts, try again for those that have a problem.")
+            "Renew the certificates for the given hosts now, even if still valid, and"
+                + " wait for the result. Without HOST, retry the certificates that have a"
+                + " problem.")
         .flags(Flag.duration("timeout", "How long to wait").byDefault("5m"))
         .examples("skein route renew", "skein route renew '*.example.com'")
         .calls(RouteRenewCommand::run);

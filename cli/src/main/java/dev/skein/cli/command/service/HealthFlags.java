@@ -13,7 +13,7 @@ import java.util.List;
 /// The rules that span the flags of a service's health check.
 final class HealthFlags {
   static final Flag DISABLE =
-      Flag.bool("no-healthcheck", "Disable health checks, also the image's own");
+      Flag.bool("no-healthcheck", "Disable health checks, including any defined in the image");
 
   private static final String TEST = SpecPart.HEALTH.path("Test");
   private static final List<String> NONE = List.of("NONE");

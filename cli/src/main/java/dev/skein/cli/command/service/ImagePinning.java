@@ -18,10 +18,10 @@ import java.util.List;
 final class ImagePinning {
   static final List<Flag> FLAGS =
       List.of(
-          Flag.bool("with-registry-auth", "Give the service your login for the image's registry"),
+          Flag.bool("with-registry-auth", "Pass your registry credentials to the service"),
           Flag.choice(
                   "resolve-image",
-                  "When to look up the image's digest and platforms",
+                  "When to resolve the image digest and platforms",
                   "always",
                   "changed",
                   "never")

@@ -27,7 +27,7 @@ final class NetworkFlags {
           "name", "Target", "ip", "IPv4Address", "ip6", "IPv6Address", "mac-address", "MacAddress");
 
   static final Flag NETWORK =
-      Flag.list("network", "network", "Join a network: " + SYNTAX)
+      Flag.list("network", "network", "Attach to a network: " + SYNTAX)
           .reading(NetworkFlags::attachment);
 
   private NetworkFlags() {}
@@ -35,7 +35,7 @@ final class NetworkFlags {
   static List<Flag> update() {
     return List.of(
         NETWORK.named("network-add", NETWORK.description()),
-        Flag.list("network-rm", "list", "Leave a network"));
+        Flag.list("network-rm", "list", "Detach from a network"));
   }
 
   private static JsonObject attachment(String text) {

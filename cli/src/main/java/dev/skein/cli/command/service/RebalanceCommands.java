@@ -30,22 +30,22 @@ public final class RebalanceCommands {
   private static final long WAIT_NANOS = 300_000_000;
   private static final String TABLE = "{{.Task}}\t{{.From}}\t{{.To}}";
 
-  private static final Flag DRY_RUN =
-      Flag.bool("dry-run", "Show what would be moved, and move nothing");
+  private static final Flag DRY_RUN = Flag.bool("dry-run", "Only show the planned moves");
   private static final Flag MAX_MOVES =
-      Flag.of("max-moves", "uint", "Tasks to move at a time", Flag::readPositive).byDefault("1");
-  private static final Flag DETACH = Flag.bool("detach", 'd', "Do not wait until all are moved");
+      Flag.of("max-moves", "uint", "Maximum tasks moved simultaneously", Flag::readPositive)
+          .byDefault("1");
+  private static final Flag DETACH = Flag.bool("detach", 'd', "Do not wait for completion");
 
   private static final Flag MOVE_VOLUMES =
-      Flag.bool("move-volumes", "Also move replicas with their volumes; each stops for a moment");
+      Flag.bool("move-volumes", "Also move replicas that have volumes, stopping each briefly");
 
   private RebalanceCommands() {}
 
   static Leaf service() {
     return Leaf.of(
             "[OPTIONS] SERVICE",
-            "Spread a service's tasks evenly over the nodes that may have them. On each move the"
-                + " new task runs before the old one is stopped, whatever the update order is.")
+            "Spread the tasks of a service evenly across eligible nodes. Each new task"
+                + " starts before the old task stops, regardless of the update order.")
         .flags(DRY_RUN, MAX_MOVES, MOVE_VOLUMES, DETACH, ListingFlags.FORMAT)
         .naming(Naming.SERVICES)
         .examples("skein service rebalance --dry-run web", "skein service rebalance web")
@@ -60,8 +60,8 @@ public final class RebalanceCommands {
   public static Leaf swarm() {
     return Leaf.of(
             "[OPTIONS]",
-            "Spread the tasks of all services evenly, and even out how many tasks nodes have where"
-                + " that spreads no service worse.")
+            "Spread the tasks of each service evenly across nodes. Also balance the"
+                + " total number of tasks per node, unless that would unbalance a service.")
         .flags(
             DRY_RUN,
             MAX_MOVES,
@@ -94,11 +94,11 @@ public final class RebalanceCommands {
   public static Leaf consolidate() {
     return Leaf.of(
             "[OPTIONS]",
-            "Show which nodes could be emptied by packing their tasks onto others by what they"
-                + " reserve, or by what they were measured to use. With --apply these nodes are"
-                + " paused and their tasks moved.")
+            "Show which nodes could be freed by packing their tasks onto other nodes,"
+                + " based on reservations or measured usage. With --apply, pause these nodes"
+                + " and move their tasks.")
         .flags(
-            Flag.bool("dry-run", "Move nothing, as without --apply"),
+            Flag.bool("dry-run", "Only show the plan (same as omitting --apply)"),
             Flag.bool("apply", "Pause the nodes and move their tasks"),
             MAX_MOVES,
             MOVE_VOLUMES,

@@ -28,23 +28,23 @@ final class RouteFlags {
       Flag.list(
               "route",
               "route",
-              "Serve a name over HTTPS: HOST[/PATH]:PORT, or host=,path=,port=; both also take"
-                  + " tls=acme|internal|passthrough|off, certificate=SECRET, strip-prefix,"
-                  + " allow-http, h2c, sticky[=COOKIE], max-body=SIZE, max-rate=N,"
-                  + " response-timeout=, idle-timeout=, allow=CIDR, basic-auth=SECRET, access-log,"
-                  + " redirect=TARGET, redirect-status=, request-header=NAME:VALUE,"
-                  + " response-header=NAME:VALUE, hsts[=AGE], cors[=ORIGIN], compress, https,"
-                  + " maintenance[=SECRET], maintenance-allow=CIDR, forward-auth=HOST[/PATH],"
-                  + " auth-header=NAME, auth-sign-in=URL, prefer-local, user-header=NAME,"
-                  + " add-slash")
+              "Route HTTPS requests to the service: HOST[/PATH]:PORT, or"
+                  + " host=,path=,port=; both also take tls=acme|internal|passthrough|off,"
+                  + " certificate=SECRET, strip-prefix, allow-http, h2c, sticky[=COOKIE],"
+                  + " max-body=SIZE, max-rate=N, response-timeout=, idle-timeout=, allow=CIDR,"
+                  + " basic-auth=SECRET, access-log, redirect=TARGET, redirect-status=,"
+                  + " request-header=NAME:VALUE, response-header=NAME:VALUE, hsts[=AGE],"
+                  + " cors[=ORIGIN], compress, https, maintenance[=SECRET],"
+                  + " maintenance-allow=CIDR, forward-auth=HOST[/PATH], auth-header=NAME,"
+                  + " auth-sign-in=URL, prefer-local, user-header=NAME, add-slash")
           .reading(RouteText::parse);
 
   static final Flag SET =
       Flag.list(
           "route-set",
           "route",
-          "Change single options of a route and keep its others: HOST[/PATH][:PORT],OPTION,...;"
-              + " no-OPTION removes one");
+          "Update individual route options: HOST[/PATH][:PORT],OPTION,...; no-OPTION"
+              + " removes an option");
 
   private RouteFlags() {}
 

@@ -25,13 +25,14 @@ public final class RouteMaintenanceCommand {
   public static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] HOST[/PATH]",
-            "Answer a route's visitors with a maintenance page and the status 503. The route keeps"
-                + " its other options, and its replicas go on running. The next deployment of its"
-                + " stack sets the route as the file has it.")
+            "Serve a maintenance page with status 503 on a route. The replicas keep"
+                + " running, and other route options are unchanged. The next stack deployment"
+                + " resets the route to match the Compose file.")
         .flags(
-            Flag.bool("off", "End the maintenance"),
-            Flag.string("page", "secret", "The secret with the page's HTML"),
-            Flag.list("allow", "cidr", "An address or subnet that still reaches the replicas"))
+            Flag.bool("off", "Disable maintenance mode"),
+            Flag.string("page", "secret", "Secret that contains the HTML page"),
+            Flag.list(
+                "allow", "cidr", "Client address or subnet that bypasses the maintenance page"))
         .examples(
             "skein route maintenance --allow 10.0.0.0/8 shop.example.com",
             "skein route maintenance --off shop.example.com")

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// The rules that span the flags of a job's schedule, and the schedule's display.
 final class ScheduleFlags {
   static final Flag REMOVE =
-      Flag.bool("schedule-rm", "Remove the schedule; the job then runs when forced");
+      Flag.bool("schedule-rm", "Remove the schedule; use --force to run the job manually");
 
   private ScheduleFlags() {}
 

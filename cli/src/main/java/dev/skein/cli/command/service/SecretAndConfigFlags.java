@@ -33,14 +33,13 @@ public final class SecretAndConfigFlags {
     List<Flag> flags = new ArrayList<>();
     for (String noun : NOUNS) {
       flags.add(adding(noun + "-add", noun));
-      flags.add(Flag.list(noun + "-rm", "list", "Remove a " + noun + " by its name"));
+      flags.add(Flag.list(noun + "-rm", "list", "Remove a " + noun + " by name"));
     }
     return flags;
   }
 
   private static Flag adding(String flag, String noun) {
-    return Flag.list(
-            flag, noun, "Give tasks a " + noun + ": NAME, or source=,target=,uid=,gid=,mode=")
+    return Flag.list(flag, noun, "Mount a " + noun + ": NAME, or source=,target=,uid=,gid=,mode=")
         .reading(FileOption::parse);
   }
 

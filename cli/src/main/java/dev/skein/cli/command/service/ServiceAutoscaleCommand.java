@@ -24,11 +24,11 @@ final class ServiceAutoscaleCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] SERVICE",
-            "Scale a service with its load, within bounds."
-                + " Without options, show how it is scaled. With --min 0 it has no tasks while"
-                + " nobody uses it; the first connections then wait until one is ready.")
+            "Scale a service automatically with its load. Without options, show its"
+                + " autoscaling settings. With --min 0, an idle service scales to zero, and"
+                + " new connections wait until a task is ready.")
         .flags(AutoscaleOptions.ROWS.flags(true))
-        .flags(Flag.bool("off", "Stop autoscaling"))
+        .flags(Flag.bool("off", "Disable autoscaling"))
         .naming(Naming.SERVICES)
         .examples(
             "skein service autoscale --min 2 --max 20 --target-cpu 70% web",

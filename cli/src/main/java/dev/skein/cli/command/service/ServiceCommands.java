@@ -27,21 +27,30 @@ public final class ServiceCommands {
     return new Group(
         "Manage services",
         new Entry("create", "Create a service", ServiceCreateCommand::leaf),
-        Entry.ls("List the services", ServiceListCommand::leaf),
+        Entry.ls("List services", ServiceListCommand::leaf),
         new Entry("ps", "List the tasks of services", ServicePsCommand::leaf),
-        new Entry("inspect", "Show everything about services", ServiceInspectCommand::leaf),
-        new Entry("explain", "Tell why services are not as desired", ServiceExplainCommand::leaf),
-        new Entry("scale", "Set how many tasks services have", ServiceScaleCommand::leaf),
-        new Entry("stop", "Stop services, and remember their replicas", StopStartCommands::stop),
-        new Entry("start", "Start stopped services", StopStartCommands::start),
-        new Entry("update", "Change a service", ServiceUpdateCommand::leaf),
-        new Entry("autoscale", "Scale a service with its load", ServiceAutoscaleCommand::leaf),
-        new Entry("rebalance", "Spread a service's tasks evenly", RebalanceCommands::service),
-        new Entry("stats", "Show what the tasks of a service use", StatsCommands::service),
-        new Entry("rollback", "Undo a service's last update", ServiceRollbackCommands::rollback),
+        new Entry("inspect", "Show detailed information on services", ServiceInspectCommand::leaf),
         new Entry(
-            "promote", "Continue an update after its canaries", ServiceRollbackCommands::promote),
-        new Entry("logs", "Show what tasks have printed", ServiceLogsCommand::leaf),
+            "explain",
+            "Explain why services are not in their desired state",
+            ServiceExplainCommand::leaf),
+        new Entry("scale", "Scale replicated services", ServiceScaleCommand::leaf),
+        new Entry("stop", "Stop services without removing them", StopStartCommands::stop),
+        new Entry("start", "Start stopped services", StopStartCommands::start),
+        new Entry("update", "Update a service", ServiceUpdateCommand::leaf),
+        new Entry(
+            "autoscale",
+            "Scale a service automatically with its load",
+            ServiceAutoscaleCommand::leaf),
+        new Entry("rebalance", "Spread a service's tasks evenly", RebalanceCommands::service),
+        new Entry(
+            "stats", "Show live CPU, memory and traffic of a service", StatsCommands::service),
+        new Entry(
+            "rollback",
+            "Roll back the last update of a service",
+            ServiceRollbackCommands::rollback),
+        new Entry("promote", "Continue a canary update", ServiceRollbackCommands::promote),
+        new Entry("logs", "Show the logs of a service or task", ServiceLogsCommand::leaf),
         Entry.rm("Remove services", ServiceCommands::rm));
   }
 

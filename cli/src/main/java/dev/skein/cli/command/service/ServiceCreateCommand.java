@@ -23,11 +23,12 @@ final class ServiceCreateCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] IMAGE|--process [--] [COMMAND] [ARG...]",
-            "Create a service and wait until its tasks run. With --process, tasks are processes of"
-                + " the host: COMMAND is the program. With --vm, they are virtual machines: IMAGE"
-                + " holds their disk.")
+            "Create a service and wait until its tasks are running. With --process,"
+                + " tasks run COMMAND directly on the host. With --vm, tasks are virtual"
+                + " machines (VMs) that boot from the disk in IMAGE.")
         .flags(ServiceFlags.create())
         .flags(ImagePinning.FLAGS)
+        .flagGroups(ServiceFlags.groups())
         .optionsFirst()
         .examples(
             "skein service create --name web --replicas 3 --publish 8080:80 nginx:1.27",

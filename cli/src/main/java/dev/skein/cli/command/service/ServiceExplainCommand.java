@@ -20,8 +20,9 @@ final class ServiceExplainCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] SERVICE [SERVICE...]",
-            "Tell in sentences why services are not as desired: what each task waits for, why"
-                + " each node does not get it, and why a route has no certificate.")
+            "Explain why services are not in their desired state: what each task is"
+                + " waiting for, why the scheduler rejects each node, and why a route has no"
+                + " certificate.")
         .flags(InspectPrinter.FORMAT)
         .naming(Naming.SERVICES)
         .examples(

@@ -1,6 +1,7 @@
 package dev.skein.cli.command.service;
 
 import dev.skein.cli.framework.Flag;
+import dev.skein.cli.framework.FlagGroup;
 import dev.skein.cli.option.FlagOrder;
 import dev.skein.cli.option.OptionGroup;
 import dev.skein.cli.option.ServiceOption;
@@ -14,7 +15,7 @@ import java.util.List;
 public final class ServiceFlags {
   public static final Flag DETACH =
       Flag.bool("detach", 'd', "Do not wait for the service to converge");
-  public static final Flag QUIET = Flag.bool("quiet", 'q', "Print no progress");
+  public static final Flag QUIET = Flag.bool("quiet", 'q', "Suppress progress output");
 
   /// The order of the help, after the flags that differ between the two commands.
   private static final String SHARED_ORDER =
@@ -50,22 +51,49 @@ public final class ServiceFlags {
 
   private ServiceFlags() {}
 
+  /// The headings in the help of both commands. Every flag belongs to exactly one group.
+  static List<FlagGroup> groups() {
+    return List.of(
+        new FlagGroup("General options", "name process vm mode replicas label detach quiet strict"),
+        new FlagGroup("Image options", "image with-registry-auth resolve-image no-resolve-image"),
+        new FlagGroup(
+            "Command and environment options",
+            "entrypoint args env env-file secret config user group workdir"),
+        new FlagGroup(
+            "Network options",
+            "publish route route-set network alias endpoint-mode host hostname dns*"),
+        new FlagGroup("Storage and backup options", "mount volume-roaming keep-disk backup-*"),
+        new FlagGroup("Standby and failover options", "standby*"),
+        new FlagGroup("Placement options", "constraint placement-* replicas-max-per-node"),
+        new FlagGroup(
+            "Resource options", "limit-* reserve-* generic-resource ulimit shm-size oom-score-adj"),
+        new FlagGroup("Health check options", "health-* no-healthcheck"),
+        new FlagGroup("Restart and stop options", "restart-* stop-*"),
+        new FlagGroup("Update options", "update-* max-unavailable force"),
+        new FlagGroup("Rollback options", "rollback*"),
+        new FlagGroup("Job options", "schedule* concurrency max-concurrent"),
+        new FlagGroup(
+            "Container options", "container-label init system tty interactive device sysctl log-*"),
+        new FlagGroup(
+            "Security options",
+            "read-only privileged pid cap-* security-opt isolation credential-spec"),
+        new FlagGroup(
+            "Virtual machine options",
+            "cpus memory firmware secure-boot tpm disk disk-bus cdrom boot-cdrom eject"
+                + " network-card card-names machine-type cpu-model user-data ssh-key"
+                + " pci-device qemu-arg"));
+  }
+
   static List<Flag> create() {
     List<Flag> flags = new ArrayList<>();
-    flags.add(Flag.string("name", "string", "Name of the service"));
+    flags.add(Flag.string("name", "string", "Service name"));
     for (RuntimeKind kind : RuntimeKind.values()) {
       if (kind != RuntimeKind.DEFAULT) {
-        flags.add(Flag.bool(kind.id(), "Run " + kind.singular() + " rather than a container"));
+        flags.add(Flag.bool(kind.id(), "Run " + kind.singular() + " instead of a container"));
       }
     }
     flags.add(
-        Flag.choice(
-                "mode",
-                "How many tasks there are, and whether they run for good or until they complete",
-                "replicated",
-                "global",
-                "replicated-job",
-                "global-job")
+        Flag.choice("mode", "Service mode", "replicated", "global", "replicated-job", "global-job")
             .byDefault("replicated"));
     List<Flag> others = shared(false);
     others.addAll(List.of(PortFlags.PUBLISH, RouteFlags.ROUTE, NetworkFlags.NETWORK));
@@ -78,21 +106,29 @@ public final class ServiceFlags {
 
   static List<Flag> update() {
     List<Flag> flags = shared(true);
-    flags.add(Flag.of("mode", "string", "Can't be changed", ServiceFlags::refuseMode));
+    flags.add(
+        Flag.of(
+            "mode",
+            "string",
+            "Not supported: the service mode cannot be changed",
+            ServiceFlags::refuseMode));
     flags.addAll(
         ServiceOption.addAndRemove(
-            PortFlags.PUBLISH, "Add or change a published port", "Remove by the target port"));
+            PortFlags.PUBLISH,
+            "Add or update a published port",
+            "Remove a published port by target port"));
     flags.addAll(
         ServiceOption.addAndRemove(
             RouteFlags.ROUTE,
-            "Add a route, or replace the one with its host and path: HOST[/PATH]:PORT[,OPTION...]",
+            "Add a route, replacing any with the same host and path:"
+                + " HOST[/PATH]:PORT[,OPTION...]",
             "Remove a route by HOST[/PATH]"));
     flags.addAll(NetworkFlags.update());
     flags.addAll(SecretAndConfigFlags.update());
     flags.addAll(VmFlags.update());
     flags.addAll(List.of(ScheduleFlags.REMOVE, VolumeBackupFlags.REMOVE));
-    flags.add(Flag.bool("force", "Replace all tasks although nothing has changed"));
-    flags.add(Flag.bool("rollback", "Go back to the previous specification"));
+    flags.add(Flag.bool("force", "Replace all tasks even if nothing changed"));
+    flags.add(Flag.bool("rollback", "Roll back to the previous specification"));
     return sorted(flags, UPDATE_ORDER);
   }
 
@@ -110,18 +146,17 @@ public final class ServiceFlags {
     for (OptionGroup group : ServiceOptions.GROUPS) {
       flags.addAll(group.flags(update));
     }
-    flags.add(
-        Flag.uint("replicas", "Number of tasks; of a replicated job those that have to complete"));
+    flags.add(Flag.uint("replicas", "Number of tasks to run (for a replicated job, to complete)"));
     flags.add(
         Flag.uint(
-            "max-concurrent",
-            "Tasks of a replicated job that run at the same time; by default all"));
-    flags.add(Flag.string("isolation", "string", "Only default; the others are for Windows"));
+            "max-concurrent", "Maximum concurrent tasks of a replicated job; by default all"));
+    flags.add(
+        Flag.string("isolation", "string", "Container isolation; only 'default' is supported"));
     flags.add(
         Flag.of(
             "credential-spec",
             "string",
-            "Refused: only for Windows",
+            "Not supported (Windows only)",
             _ -> {
               throw new IllegalArgumentException("only Windows containers have credential specs");
             }));

@@ -25,7 +25,8 @@ final class ServiceInspectCommand {
   private ServiceInspectCommand() {}
 
   static Leaf leaf() {
-    return Leaf.of("[OPTIONS] SERVICE [SERVICE...]", "Show everything about services, as JSON.")
+    return Leaf.of(
+            "[OPTIONS] SERVICE [SERVICE...]", "Show detailed information on services, as JSON.")
         .flags(InspectPrinter.FORMAT, InspectPrinter.PRETTY)
         .naming(Naming.SERVICES)
         .examples(

@@ -24,7 +24,7 @@ public final class ServiceListCommand {
   private ServiceListCommand() {}
 
   static Leaf leaf() {
-    return Leaf.of("[OPTIONS]", "List the services of the swarm.")
+    return Leaf.of("[OPTIONS]", "List services.")
         .flags(ListingFlags.FILTER, ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples(
             "skein service ls",

@@ -29,18 +29,19 @@ import java.util.concurrent.locks.ReentrantLock;
 public final class ServiceLogsCommand {
   public static final List<Flag> FLAGS =
       List.of(
-          Flag.bool("follow", 'f', "Follow the output"),
-          Flag.string("since", "string", "Show lines since then, for example 42m"),
-          Flag.string("until", "string", "Show lines until then"),
+          Flag.bool("follow", 'f', "Follow log output"),
+          Flag.string("since", "string", "Show logs since this time, such as 42m"),
+          Flag.string("until", "string", "Show logs before this time"),
           Flag.string("grep", "pattern", "Show only lines that match this regular expression"),
-          Flag.bool("ignore-case", 'i', "Let --grep ignore the case of letters"),
-          Flag.bool("all", 'a', "Also show tasks that are gone, as --since, --until and --grep do"),
-          Flag.string("tail", 'n', "string", "Lines from the end of each log").byDefault("all"),
-          Flag.bool("timestamps", 't', "Print when each line was written"),
-          Flag.bool("details", "Print the details that the log driver adds"),
-          Flag.bool("raw", "Print lines without the task that wrote them"),
-          Flag.bool("no-resolve", "Print ids rather than names"),
-          Flag.bool("no-task-ids", "Leave out the ids of tasks"),
+          Flag.bool("ignore-case", 'i', "Make --grep case-insensitive"),
+          Flag.bool("all", 'a', "Include removed tasks (implied by --since, --until and --grep)"),
+          Flag.string("tail", 'n', "string", "Number of lines to show from the end of each log")
+              .byDefault("all"),
+          Flag.bool("timestamps", 't', "Show timestamps"),
+          Flag.bool("details", "Show extra details from the log driver"),
+          Flag.bool("raw", "Omit the task prefix"),
+          Flag.bool("no-resolve", "Print IDs instead of names"),
+          Flag.bool("no-task-ids", "Omit task IDs"),
           ListingFlags.NO_TRUNC);
 
   private static final String DETAIL = "com.docker.swarm.";
@@ -48,9 +49,7 @@ public final class ServiceLogsCommand {
   private ServiceLogsCommand() {}
 
   public static Leaf leaf() {
-    return Leaf.of(
-            "[OPTIONS] SERVICE|TASK",
-            "Show what the tasks of a service, or one task, have printed.")
+    return Leaf.of("[OPTIONS] SERVICE|TASK", "Show the logs of a service or task.")
         .flags(FLAGS)
         .naming(Naming.SERVICES)
         .examples(

@@ -20,7 +20,7 @@ final class ServicePsCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] SERVICE [SERVICE...]",
-            "List the tasks of services, and for a task that can't run the reason.")
+            "List the tasks of services, including why a task cannot run.")
         .flags(TaskListing.FLAGS)
         .naming(Naming.SERVICES)
         .examples(

@@ -27,7 +27,7 @@ final class ServiceRollbackCommands {
   static Leaf rollback() {
     return Leaf.of(
             "[OPTIONS] SERVICE",
-            "Go back to the specification before a service's last update, and wait until its tasks"
+            "Roll back a service to its previous specification, and wait until its tasks"
                 + " are replaced.")
         .flags(ServiceFlags.DETACH, ServiceFlags.QUIET, Confirmation.STRICT)
         .naming(Naming.SERVICES)
@@ -38,8 +38,8 @@ final class ServiceRollbackCommands {
   static Leaf promote() {
     return Leaf.of(
             "[OPTIONS] SERVICE",
-            "Go on with an update that waits after its canaries (see update --update-canary), and"
-                + " wait until the other tasks are replaced.")
+            "Continue a canary update (see 'service update --update-canary'), and wait"
+                + " until the remaining tasks are replaced.")
         .flags(ServiceFlags.DETACH, ServiceFlags.QUIET)
         .naming(Naming.SERVICES)
         .examples("skein service promote web")

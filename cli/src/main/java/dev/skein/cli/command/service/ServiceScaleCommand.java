@@ -26,8 +26,8 @@ final class ServiceScaleCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] SERVICE=REPLICAS [SERVICE=REPLICAS...]",
-            "Set how many tasks replicated services have, and wait until they run; of replicated"
-                + " jobs, how many have to complete.")
+            "Scale replicated services and wait until their tasks are running. For a"
+                + " replicated job, set the number of tasks that must complete.")
         .flags(ServiceFlags.DETACH, Confirmation.STRICT)
         .naming(Naming.SERVICES)
         .examples("skein service scale web=5", "skein service scale --detach web=5 api=3")

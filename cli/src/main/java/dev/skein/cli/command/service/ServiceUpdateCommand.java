@@ -27,11 +27,12 @@ public final class ServiceUpdateCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] SERVICE [-- COMMAND [ARG...]]",
-            "Change a service and wait until its tasks are replaced. For a process service,"
-                + " COMMAND with its arguments replaces the ones it has.")
+            "Update a service and wait until its tasks are replaced. For a process"
+                + " service, COMMAND replaces the current command and arguments.")
         .flags(ServiceFlags.update())
         .flags(ImagePinning.FLAGS)
         .flags(RouteFlags.SET, Confirmation.STRICT)
+        .flagGroups(ServiceFlags.groups())
         .naming(Naming.SERVICES)
         .examples(
             "skein service update --image nginx:1.28 web",

@@ -17,8 +17,8 @@ final class StandbyFlags {
   static final Flag STANDBY =
       Flag.bool(
           "standby",
-          "Keep a recent copy of each replica's volumes on another node; each --standby-* flag"
-              + " implies it");
+          "Sync each replica's volumes to a standby copy on another node; implied by"
+              + " any --standby-* flag");
 
   private StandbyFlags() {}
 

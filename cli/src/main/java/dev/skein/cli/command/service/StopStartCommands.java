@@ -24,7 +24,7 @@ import java.util.List;
 /// `skein service stop` and `start`, and the waiting that they share with the commands for stacks.
 public final class StopStartCommands {
   public static final Flag TIMEOUT =
-      Flag.duration("timeout", "Fail if the services are not done by then").byDefault("10m");
+      Flag.duration("timeout", "Maximum time to wait for the services").byDefault("10m");
 
   private static final long TIMEOUT_NANOS = 600_000_000_000L;
   private static final long PAUSE_NANOS = 1_000_000_000;
@@ -32,15 +32,14 @@ public final class StopStartCommands {
   private StopStartCommands() {}
 
   static Leaf stop() {
-    return leaf(
-        "stop",
-        "Stop the tasks of services. The services keep their settings, replicas and volumes.");
+    return leaf("stop", "Stop services, keeping their settings, replica counts and volumes.");
   }
 
   static Leaf start() {
     return leaf(
         "start",
-        "Start stopped services with the replicas that they had, and wait until they are healthy.");
+        "Start stopped services with their previous replica counts, and wait until"
+            + " they are healthy.");
   }
 
   private static Leaf leaf(String verb, String description) {

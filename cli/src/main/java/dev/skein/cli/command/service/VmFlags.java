@@ -30,22 +30,18 @@ final class VmFlags {
       Flag.of(
           "keep-disk",
           "volume",
-          "Keep what a machine or a system container writes to its disk: VOLUME[,size=SIZE]",
+          "Persist the disk of a VM or system container in a volume: VOLUME[,size=SIZE]",
           VmValues::keptDisk);
 
   private static final Flag DISK =
       Flag.list(
               "disk",
               "disk",
-              "Give a virtual machine a further disk:"
-                  + " source=VOLUME,size=SIZE[,name=NAME][,readonly]")
+              "Attach an additional disk: source=VOLUME,size=SIZE[,name=NAME][,readonly]")
           .reading(VmValues::disk);
 
   private static final Flag CDROM =
-      Flag.list(
-              "cdrom",
-              "image",
-              "Give a virtual machine a disc; in an update, in place of its discs")
+      Flag.list("cdrom", "image", "Attach a CD-ROM image; an update replaces all current discs")
           .reading(VmValues::disc);
 
   /// What containers have in place of an option.
@@ -67,14 +63,14 @@ final class VmFlags {
 
   static List<Flag> update() {
     List<Flag> flags = new ArrayList<>(List.of(KEEP_DISK, CDROM));
-    flags.add(Flag.bool("eject", "Remove the discs with their drives, and end --boot-cdrom"));
-    flags.add(Flag.bool("keep-disk-rm", "Stop using the kept disk; its volume stays"));
+    flags.add(Flag.bool("eject", "Remove all CD-ROM drives and disable --boot-cdrom"));
+    flags.add(Flag.bool("keep-disk-rm", "Disable --keep-disk without deleting its volume"));
     flags.addAll(
         ServiceOption.addAndRemove(
             DISK,
-            "Add a disk, or replace the one with its name:"
+            "Add a disk, replacing any with the same name:"
                 + " source=VOLUME,size=SIZE[,name=NAME][,readonly]",
-            "Remove a disk by its name or volume; the volume stays"));
+            "Detach a disk by name or volume, keeping the volume"));
     return flags;
   }
 

@@ -22,12 +22,12 @@ final class VolumeBackupFlags {
       Flag.of(
               "backup-keep",
               "counts",
-              "Which snapshots stay: last=N,daily=N,weekly=N,monthly=N, or all",
+              "Snapshots to retain: last=N,daily=N,weekly=N,monthly=N, or all",
               VolumeBackupFlags::retention)
           .byDefault("all");
 
   static final Flag REMOVE =
-      Flag.bool("backup-rm", "Stop backing up the volumes; their snapshots stay");
+      Flag.bool("backup-rm", "Disable volume backups, keeping existing snapshots");
 
   private VolumeBackupFlags() {}
 

@@ -34,7 +34,7 @@ final class BindConflictCheck {
   static final Flag FLAG =
       Flag.choice(
               "on-conflict",
-              "What to do with a file that both you and a task have changed",
+              "Action when a bind-mounted file was changed both locally and by a task",
               "fail",
               "keep",
               "replace")

@@ -17,12 +17,12 @@ import java.util.Map;
 final class ComposeFlags {
   static final List<Flag> FLAGS =
       List.of(
-          Flag.list("compose-file", 'c', "list", "A Compose file, or - for standard input")
+          Flag.list("compose-file", 'c', "list", "Compose file, or - for standard input")
               .byDefault("the usual names"),
-          Flag.list("file", 'f', "list", "The same as -c, as Compose calls it"),
-          Flag.list("env-file", "list", "A file with variables").byDefault(".env"),
-          Flag.list("profile", "list", "Include the services of a profile"),
-          Flag.string("project-directory", "path", "The directory of relative paths and of .env")
+          Flag.list("file", 'f', "list", "Alias for --compose-file"),
+          Flag.list("env-file", "list", "Read environment variables from a file").byDefault(".env"),
+          Flag.list("profile", "list", "Enable a Compose profile"),
+          Flag.string("project-directory", "path", "Base directory for relative paths and .env")
               .byDefault("that of the first file"));
 
   /// Maximum number of errors, and of warnings, that are printed.

@@ -53,7 +53,7 @@ final class DeploymentImagePinner {
       List.of(
           Flag.choice(
                   "pull",
-                  "When to look up the images' tags anew",
+                  "When to check the registry for updated image tags",
                   "policy",
                   "always",
                   "missing",
@@ -61,11 +61,11 @@ final class DeploymentImagePinner {
               .byDefault("policy"),
           Flag.choice(
               "resolve-image",
-              "The same as --pull, as Docker's stacks call it",
+              "Equivalent of --pull for Docker compatibility",
               "always",
               "changed",
               "never"),
-          Flag.bool("with-registry-auth", "Give the services your logins for their registries"));
+          Flag.bool("with-registry-auth", "Pass your registry credentials to the services"));
 
   private static final int LOOKUPS_AT_ONCE = 8;
 

@@ -31,7 +31,7 @@ final class DeploymentProgress {
       List.of(
           Flag.bool("dry-run", "Only show what would change"),
           Flag.bool("detach", 'd', "Do not wait for the services"),
-          Flag.bool("quiet", 'q', "Print no progress"));
+          Flag.bool("quiet", 'q', "Suppress progress output"));
 
   private static final long WAIT_NANOS = 100_000_000;
 

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param project the name of the project in the working directory; "" if there is none
 public record StackArgument(String stack, List<String> words, String project) {
-  static final Flag FLAG = Flag.string("stack", "name", "The stack").byDefault("the project's");
+  static final Flag FLAG = Flag.string("stack", "name", "Stack name").byDefault("the project's");
 
   static StackArgument of(CommandContext context, Arguments arguments) throws IOException {
     var words = arguments.positional();

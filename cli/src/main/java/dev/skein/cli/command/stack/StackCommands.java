@@ -15,24 +15,24 @@ public final class StackCommands {
         new Entry(
             "deploy", List.of("up"), "Build and deploy a project", StackDeployCommands::deploy),
         new Entry("diff", "Show what a deployment would change", StackDeployCommands::diff),
-        new Entry("config", "Print a project as Skein reads it", StackConfigCommand::leaf),
+        new Entry("config", "Print the resolved Compose file", StackConfigCommand::leaf),
         new Entry("export", "Print a running stack as a Compose file", StackExportCommand::leaf),
         new Entry(
             "import",
-            "Move a running Compose project or Swarm stack here",
+            "Import a running Compose project or Swarm stack",
             () -> StackImportCommand.leaf(StackCommands::group)),
         Entry.ls("List stacks", StackListCommands::stacks),
         new Entry("services", "List the services of a stack", StackListCommands::services),
         new Entry("ps", "List the tasks of a stack", StackListCommands::tasks),
-        new Entry("logs", "Show what a stack has printed", StackLogsCommand::leaf),
-        new Entry("run", "Run a service's command once", StackRunCommand::leaf),
+        new Entry("logs", "Show the logs of a stack", StackLogsCommand::leaf),
+        new Entry("run", "Run a one-off command for a service", StackRunCommand::leaf),
         new Entry("exec", "Run a command in a running service", StackControlCommands::exec),
         new Entry("stop", "Stop a stack's services", StackControlCommands::stop),
         new Entry("start", "Start a stack's stopped services", StackControlCommands::start),
-        new Entry("restart", "Stop and start a stack's services", StackControlCommands::restart),
+        new Entry("restart", "Restart a stack's services", StackControlCommands::restart),
         new Entry("history", "List the revisions of a stack", StackHistoryCommands::history),
         new Entry(
-            "rollback", "Take a stack back to an earlier revision", StackHistoryCommands::rollback),
+            "rollback", "Roll back a stack to an earlier revision", StackHistoryCommands::rollback),
         new Entry("rm", List.of("remove", "down"), "Remove stacks", StackRemoveCommand::leaf));
   }
 }

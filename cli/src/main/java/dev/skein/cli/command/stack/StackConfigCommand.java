@@ -25,17 +25,18 @@ final class StackConfigCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] [SERVICE...]",
-            "Print a Compose project with its files merged and its variables replaced, or only"
-                + " some services and their dependencies. This needs no daemon.")
+            "Print a Compose project after merging its files and interpolating"
+                + " variables. With SERVICE, print only those services and their dependencies."
+                + " No daemon is needed.")
         .flags(ComposeFlags.FLAGS)
         .flags(
-            Flag.string("name", "string", "The stack's name").byDefault("the project's name"),
-            Flag.choice("format", "The format of the output", "yaml", "json").byDefault("yaml"),
-            Flag.bool("skip-interpolation", "Leave variables and env_file as they are written"),
-            Flag.bool("services", "Print only the names of the services"),
-            Flag.bool("networks", "Print only the names of the networks"),
-            Flag.bool("volumes", "Print only the names of the volumes"),
-            Flag.bool("quiet", 'q', "Only check the files"))
+            Flag.string("name", "string", "Stack name").byDefault("the project's name"),
+            Flag.choice("format", "Output format", "yaml", "json").byDefault("yaml"),
+            Flag.bool("skip-interpolation", "Do not interpolate variables or resolve env_file"),
+            Flag.bool("services", "Print only service names"),
+            Flag.bool("networks", "Print only network names"),
+            Flag.bool("volumes", "Print only volume names"),
+            Flag.bool("quiet", 'q', "Only validate the files"))
         .examples(
             "skein stack config",
             "skein stack config -c compose.yaml -c production.yaml --format json")

@@ -22,19 +22,21 @@ final class StackControlCommands {
   static Leaf stop() {
     return leaf(
         "stop",
-        "Stop services, each after those that depend on it. They keep their replicas and volumes.",
+        "Stop services in reverse dependency order, keeping their replica counts and" + " volumes.",
         "stop");
   }
 
   static Leaf start() {
     return leaf(
-        "start", "Start stopped services in order, and wait until they are healthy.", "start");
+        "start",
+        "Start stopped services in dependency order, and wait until they are healthy.",
+        "start");
   }
 
   static Leaf restart() {
     return leaf(
         "restart",
-        "Stop services, and start them again in order. Their settings stay as deployed.",
+        "Restart services in dependency order, keeping their deployed settings.",
         "stop",
         "start");
   }
@@ -97,11 +99,11 @@ final class StackControlCommands {
   static Leaf exec() {
     return Leaf.of(
             "[OPTIONS] [STACK] SERVICE COMMAND [ARG...]",
-            "Run a command in a running task of a stack's service, and exit with its code.")
+            "Run a command in a running task of a service, and return its exit code.")
         .arguments(2, Integer.MAX_VALUE)
         .flags(
             StackArgument.FLAG,
-            Flag.uint("index", "The replica's number").byDefault("the first that runs"))
+            Flag.uint("index", "Replica number").byDefault("the first that runs"))
         .flags(StackRunCommand.FLAGS)
         .flags(ComposeFlags.FLAGS)
         .optionsFirst()

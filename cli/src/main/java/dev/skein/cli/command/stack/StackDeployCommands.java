@@ -47,15 +47,15 @@ final class StackDeployCommands {
 
   private static final List<Flag> FLAGS =
       List.of(
-          Flag.list("service", 's', "name", "Only this service; can be repeated"),
-          Flag.bool("prune", "Remove the services that are not in the file"),
+          Flag.list("service", 's', "name", "Limit to this service (repeatable)"),
+          Flag.bool("prune", "Remove services that are not in the Compose file"),
           Flag.of(
                   "expires",
                   "duration",
-                  "Remove the stack unless it is deployed again within this time",
+                  "Remove the stack unless it is redeployed within this time",
                   TokenCommands::lifetime)
               .byDefault("never"),
-          Flag.bool("expire-volumes", "Remove the stack's volumes too when it expires"),
+          Flag.bool("expire-volumes", "Also remove volumes when the stack expires"),
           BindConflictCheck.FLAG);
 
   private StackDeployCommands() {}
@@ -63,23 +63,24 @@ final class StackDeployCommands {
   static Leaf deploy() {
     return Leaf.of(
             USAGE,
-            "Build a Compose project's images, bring them to the nodes, start the services in"
-                + " order, and wait until all are healthy. The stack's name is the project's,"
-                + " unless you give another.")
+            "Deploy a Compose project: build and upload its images, start its services"
+                + " in dependency order, and wait until they are healthy. The stack name"
+                + " defaults to the project name.")
         .flags(ComposeFlags.FLAGS)
         .flags(FLAGS)
         .flags(DeploymentImagePinner.FLAGS)
         .flags(
             Flag.bool("build", "Build the images even if their files are unchanged"),
-            Flag.bool("rollback-on-failure", "Take the whole stack back if it fails"),
-            Flag.bool("checkpoint", "First take a checkpoint of the stack's volumes"),
+            Flag.bool("rollback-on-failure", "Roll back the whole stack if the deployment fails"),
+            Flag.bool("checkpoint", "Checkpoint the volumes before deploying"),
             Flag.of(
                     "checkpoint-keep",
                     "duration",
-                    "How long the checkpoint stays",
+                    "How long to keep the checkpoint",
                     GoDuration::parseWithDays)
                 .byDefault(CHECKPOINT_DAYS + "d"),
-            Flag.duration("timeout", "Fail if the stack is not healthy by then").byDefault("10m"))
+            Flag.duration("timeout", "Maximum time to wait for the stack to become healthy")
+                .byDefault("10m"))
         .flags(Confirmation.STRICT)
         .flags(DeploymentProgress.FLAGS)
         .examples(
@@ -99,7 +100,7 @@ final class StackDeployCommands {
         .flags(FLAGS)
         .flags(DeploymentImagePinner.FLAGS)
         .flags(
-            Flag.choice("format", "How to print the changes", "text", "json").byDefault("text"),
+            Flag.choice("format", "Output format", "text", "json").byDefault("text"),
             Flag.bool("exit-code", "Exit with 1 if something would change"))
         .examples("skein stack diff", "skein stack diff --prune -c stack.yml shop")
         .calls((context, arguments, client) -> run(context, arguments, client, true));

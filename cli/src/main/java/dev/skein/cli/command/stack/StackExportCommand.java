@@ -26,12 +26,12 @@ final class StackExportCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] STACK",
-            "Print a running stack as a Compose file. Secrets are named, not exported.")
+            "Print a running stack as a Compose file. Secret values are not exported.")
         .flags(
             Flag.string(
                 "from",
                 "host",
-                "Read it from this manager of Docker Swarm or Skein: a socket, ssh:// or tcp://"))
+                "Docker Swarm or Skein manager to read from: a socket, ssh:// or tcp://"))
         .naming(StackLookup.NAMING)
         .examples(
             "skein stack export shop > compose.yaml",

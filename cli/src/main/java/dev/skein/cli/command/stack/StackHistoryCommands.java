@@ -25,8 +25,8 @@ final class StackHistoryCommands {
   private StackHistoryCommands() {}
 
   static Leaf history() {
-    return Leaf.of("[OPTIONS] [STACK]", "List the revisions of a stack, the oldest first.")
-        .flags(ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only numbers"))
+    return Leaf.of("[OPTIONS] [STACK]", "List the revisions of a stack, oldest first.")
+        .flags(ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only revision numbers"))
         .naming(StackLookup.NAMING)
         .examples("skein stack history shop")
         .calls(StackHistoryCommands::list);
@@ -66,12 +66,15 @@ final class StackHistoryCommands {
   static Leaf rollback() {
     return Leaf.of(
             "[OPTIONS] [STACK]",
-            "Take a stack back to an earlier revision, with its configs and secrets. What tasks"
-                + " have written stays as it is, unless you give --checkpoint.")
+            "Roll back a stack to an earlier revision, including its configs and"
+                + " secrets. Volume data is unchanged unless you use --checkpoint.")
         .flags(
-            Flag.of("to", "revision", "The revision to go back to", Flag::readPositive)
+            Flag.of("to", "revision", "Revision to roll back to", Flag::readPositive)
                 .byDefault("the last good one"),
-            Flag.bool("checkpoint", "Also return the volumes to the data that revision left"),
+            Flag.bool(
+                "checkpoint",
+                "Also revert volumes to the checkpoint taken before the target revision was"
+                    + " replaced"),
             Confirmation.FORCE,
             Confirmation.STRICT)
         .flags(BindConflictCheck.FLAG)

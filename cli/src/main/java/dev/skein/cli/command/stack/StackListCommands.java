@@ -23,7 +23,7 @@ final class StackListCommands {
   private StackListCommands() {}
 
   static Leaf stacks() {
-    return Leaf.of("[OPTIONS]", "List the stacks, whichever client has deployed them.")
+    return Leaf.of("[OPTIONS]", "List stacks, including those deployed by other clients.")
         .flags(ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only names"))
         .examples("skein stack ls")
         .readOnly()

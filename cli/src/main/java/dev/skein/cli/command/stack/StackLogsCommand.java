@@ -19,8 +19,8 @@ final class StackLogsCommand {
   private StackLogsCommand() {}
 
   static Leaf leaf() {
-    return Leaf.of("[OPTIONS] [STACK] [SERVICE...]", "Show what the tasks of a stack have printed.")
-        .flags(Flag.list("service", 's', "name", "Only this service; can be repeated"))
+    return Leaf.of("[OPTIONS] [STACK] [SERVICE...]", "Show the logs of a stack.")
+        .flags(Flag.list("service", 's', "name", "Limit to this service (repeatable)"))
         .flags(ServiceLogsCommand.FLAGS)
         .naming(StackLookup.NAMING)
         .examples("skein stack logs --follow --tail 10", "skein stack logs shop web db")

@@ -30,11 +30,12 @@ final class StackRemoveCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] STACK [STACK...]",
-            "Remove stacks with their services, networks, secrets, configs and revisions, and wait"
-                + " until their tasks have stopped. Volumes stay, unless you give --volumes.")
+            "Remove stacks with their services, networks, secrets, configs and"
+                + " revisions, and wait until their tasks stop. Volumes are kept unless you"
+                + " use --volumes.")
         .flags(
             Flag.bool("detach", 'd', "Do not wait for the tasks to stop"),
-            Flag.bool("volumes", "Remove the stack's volumes too; old copies stay for a day"),
+            Flag.bool("volumes", "Also remove volumes, retaining copies for one day"),
             Confirmation.STRICT)
         .naming(StackLookup.NAMING)
         .examples("skein stack rm shop")

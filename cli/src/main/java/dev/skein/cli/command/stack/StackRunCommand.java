@@ -45,8 +45,8 @@ final class StackRunCommand {
               Stream.of(
                   Flag.bool("interactive", 'i', "Pass standard input to the command")
                       .byDefault("true"),
-                  Flag.bool("tty", 't', "Give the command a terminal").byDefault("if you have one"),
-                  Flag.bool("no-tty", 'T', "Give the command no terminal")))
+                  Flag.bool("tty", 't', "Allocate a pseudo-TTY").byDefault("if you have one"),
+                  Flag.bool("no-tty", 'T', "Do not allocate a pseudo-TTY")))
           .toList();
 
   /// The exit code of a command that could not be started, as in shells.
@@ -74,16 +74,16 @@ final class StackRunCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] [STACK] SERVICE [COMMAND] [ARG...]",
-            "Run a command once in a new task with a service's settings and volumes, and exit with"
-                + " its code.")
+            "Run a one-off command in a new task with the settings and volumes of a"
+                + " service, and return its exit code.")
         .arguments(1, Integer.MAX_VALUE)
         .flags(
             StackArgument.FLAG,
             BindConflictCheck.FLAG,
-            Flag.string("entrypoint", "string", "Replace the entrypoint"),
-            Flag.bool("no-deps", "Run even if the services that it depends on do not"),
-            Flag.bool("rm", "Has no effect: a run is always removed"),
-            Flag.duration("timeout", "Fail if the task can't start by then").byDefault("10m"))
+            Flag.string("entrypoint", "string", "Override the image entrypoint"),
+            Flag.bool("no-deps", "Run even if dependencies are not running"),
+            Flag.bool("rm", "Ignored: the task is always removed"),
+            Flag.duration("timeout", "Maximum time to wait for the task to start").byDefault("10m"))
         .flags(FLAGS)
         .flags(ComposeFlags.FLAGS)
         .flags(DeploymentImagePinner.FLAGS)

@@ -79,23 +79,26 @@ public final class StackImportCommand {
   public static Leaf leaf(Supplier<Command.Group> stacks) {
     return Leaf.of(
             "[OPTIONS] NAME [NAME...]",
-            "Move running Compose projects or Swarm stacks into the cluster, with their images,"
-                + " data, configs and secrets. It shows its plan, copies while the source runs,"
-                + " stops the source, and deploys. If that fails, it starts the source again. It"
-                + " never deletes the source. Repeat the command after an interruption.")
+            "Import running Compose projects or Swarm stacks with their images, data,"
+                + " configs and secrets. Skein shows a plan, copies data while the source is"
+                + " running, then stops the source and deploys the stack. On failure, Skein"
+                + " restarts the source; it never deletes the source. If interrupted, run the"
+                + " command again to resume.")
         .arguments(1, NAMES_MAX)
         .flags(
             Flag.string(
-                "from", "ssh://host", "Docker's machine; for a stack, a manager of its swarm"),
-            Flag.string("to", "ssh://host", "The node that gets the data")
+                "from", "ssh://host", "Docker host to import from (a manager, for Swarm stacks)"),
+            Flag.string("to", "ssh://host", "Destination node for the data")
                 .byDefault("Docker's machine if it is a node, or else the context's"),
             Flag.string(
                 "create-cluster",
                 "name",
-                "Install Skein on Docker's machine, and make it this new cluster"),
+                "Install Skein on the Docker host and create a cluster with this name"),
             Flag.string("package", "path", "The Debian package for --create-cluster"),
-            Flag.bool("with-secrets", "Let --force copy the secrets that the containers have"),
-            Flag.duration("timeout", "Go back if a stack is not healthy by then").byDefault("5m"),
+            Flag.bool(
+                "with-secrets", "With --force, allow copying secrets from the source containers"),
+            Flag.duration("timeout", "Undo the import if a stack is not healthy within this time")
+                .byDefault("5m"),
             Flag.bool("dry-run", "Only show the plan, and write the Compose files"),
             Confirmation.FORCE)
         .examples(

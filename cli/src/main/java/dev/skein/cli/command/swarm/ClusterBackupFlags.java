@@ -18,16 +18,17 @@ public final class ClusterBackupFlags {
         Flag.string(
             "backup-schedule",
             "cron",
-            "When the leader makes a backup, in UTC: five cron fields, or @daily and the like"),
+            "Cluster backup schedule in UTC: five cron fields, or a shortcut such as @daily"),
         Flag.string(
             "backup-repository",
             "name",
-            "Repository for the state and the images, in place of a directory and a secret"),
-        Flag.string("backup-dir", "path", "Directory for backups; it must exist on every manager"),
-        Flag.string("backup-secret", "name", "Secret that holds the backups' passphrase"),
-        Flag.uint("backup-keep", "How many scheduled backups stay; 7 at first")
+            "Repository for backups of cluster state and images; replaces --backup-dir"
+                + " and --backup-secret"),
+        Flag.string("backup-dir", "path", "Backup directory, which must exist on every manager"),
+        Flag.string("backup-secret", "name", "Secret that contains the backup passphrase"),
+        Flag.uint("backup-keep", "Number of scheduled backups to keep (initially 7)")
             .reading(Flag::readPositive),
-        Flag.bool("backup-rm", "Stop making backups; their files stay"));
+        Flag.bool("backup-rm", "Disable scheduled backups, keeping existing files"));
   }
 
   /// Whether the options set or change a schedule.

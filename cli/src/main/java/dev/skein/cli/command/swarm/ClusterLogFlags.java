@@ -17,21 +17,21 @@ final class ClusterLogFlags {
         Flag.of(
             "log-keep-for",
             "duration",
-            "How long logs outlive their tasks; 7d at first",
+            "How long to retain the logs of removed tasks (initially 7d)",
             GoDuration::parseWithDays),
         Flag.of(
             "log-keep-size",
             "bytes",
-            "Space for such logs on each node; 1g at first",
+            "Disk space per node for retained logs (initially 1g)",
             Quantity::bytes),
         Flag.string(
             "log-forward",
             "url",
-            "Send all logs to syslog at tcp://HOST:PORT or tls://HOST:PORT; '' to stop"),
+            "Forward all logs to syslog at tcp://HOST:PORT or tls://HOST:PORT; '' to disable"),
         Flag.of(
             "log-forward-ca",
             "file",
-            "Root certificate of that receiver (PEM); '' for the system's",
+            "Root certificate (PEM) of the syslog server; '' for the system roots",
             ClusterRoutingFlags::readRoots));
   }
 

@@ -14,16 +14,21 @@ final class ClusterSignOnFlags {
 
   static List<Flag> all() {
     return List.of(
-        Flag.string("oidc-issuer", "url", "The OpenID Connect provider for sign-in; '' for none"),
-        Flag.string("oidc-client-id", "id", "The cluster's client id at that provider"),
-        Flag.string("oidc-client-secret", "secret", "Name of the secret with the client's secret"),
+        Flag.string(
+            "oidc-issuer", "url", "OpenID Connect (OIDC) issuer for single sign-on; '' to disable"),
+        Flag.string("oidc-client-id", "id", "OIDC client ID"),
+        Flag.string("oidc-client-secret", "secret", "Secret that contains the OIDC client secret"),
         Flag.of(
             "oidc-ca-root",
             "file",
-            "Root certificate of that provider (PEM); '' for the system's",
+            "Root certificate (PEM) of the OIDC provider; '' for the system roots",
             ClusterRoutingFlags::readRoots),
-        Flag.string("oidc-groups-claim", "name", "The claim with a person's groups; '' for groups"),
-        Flag.string("oidc-scope", "words", "Scopes beside openid; '' for email profile groups"));
+        Flag.string(
+            "oidc-groups-claim", "name", "OIDC claim that lists a user's groups; '' for 'groups'"),
+        Flag.string(
+            "oidc-scope",
+            "words",
+            "Scopes to request besides openid; '' for 'email profile groups'"));
   }
 
   /// Applies the options to the swarm's spec.

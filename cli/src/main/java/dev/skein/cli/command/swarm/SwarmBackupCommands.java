@@ -36,7 +36,7 @@ final class SwarmBackupCommands {
       Flag.string(
           "passphrase-file",
           "file",
-          "File with the passphrase; by default it is read from standard input");
+          "File containing the passphrase; by default it is read from standard input");
 
   /// More than the daemon accepts, in any encoding, so that it refuses a passphrase that was cut
   /// off here. The daemon removes a byte order mark: older backups need it.
@@ -47,11 +47,14 @@ final class SwarmBackupCommands {
   static Leaf backup() {
     return Leaf.of(
             "[OPTIONS] [FILE]",
-            "Save the running swarm's state, with its secrets, in a file, and verify the file. A"
-                + " passphrase of at least 12 characters seals it. With --repository, save the"
-                + " state and the cluster's images there instead. The data in volumes is not"
-                + " saved: see 'skein volume backup'. For a schedule, see 'skein swarm update'.")
-        .flags(PASSPHRASE, Flag.string("repository", "name", "A repository, in place of FILE"))
+            "Back up the swarm state, including secrets, to an encrypted file and verify"
+                + " it. The passphrase must have at least 12 characters. With --repository,"
+                + " back up the state and cluster images to a repository instead.\n\n"
+                + "Volume data is not included: see 'skein volume backup'. To schedule"
+                + " backups, see 'skein swarm update'.")
+        .flags(
+            PASSPHRASE,
+            Flag.string("repository", "name", "Back up to this repository instead of FILE"))
         .examples(
             "skein swarm backup swarm.backup",
             "skein swarm backup --passphrase-file /root/passphrase swarm.backup",
@@ -111,8 +114,8 @@ final class SwarmBackupCommands {
   static Leaf inspect() {
     return Leaf.of(
             "[OPTIONS] FILE",
-            "Verify a whole backup and show what it holds. Any daemon can do it, in a swarm or"
-                + " not.")
+            "Verify a backup and show its contents. The daemon does not need to be in a"
+                + " swarm.")
         .flags(PASSPHRASE, InspectPrinter.FORMAT)
         .examples(
             "skein swarm backup-inspect swarm.backup",
@@ -144,11 +147,12 @@ final class SwarmBackupCommands {
   static Leaf restore() {
     return Leaf.of(
             "[OPTIONS] [FILE]",
-            "Restore a lost swarm from a backup, with this node as its only manager. This node must"
-                + " not be part of a swarm. The backup's nodes can rejoin as workers and keep their"
-                + " tasks. All changes after the backup are undone. With --repository, the images"
-                + " and volumes come back too, the nodes are dropped unless you give"
-                + " --rejoin-within, and the command can be repeated.")
+            "Restore a swarm from a backup, with this node as its only manager. This"
+                + " node must not be in a swarm. Changes made after the backup are lost."
+                + " Surviving nodes can rejoin as workers and keep their tasks.\n\n"
+                + "With --repository, Skein also restores images and volumes, and removes the"
+                + " previous nodes unless you use --rejoin-within. You can safely rerun a"
+                + " restore from a repository.")
         .flags(
             PASSPHRASE,
             SwarmCommands.ADVERTISE,
@@ -157,10 +161,12 @@ final class SwarmBackupCommands {
             SwarmCommands.AVAILABILITY,
             Flag.bool(
                 "drop-nodes",
-                "Forget and lock out the backup's nodes; tasks start anew with empty volumes,"
-                    + " unless their service has a backup setting"),
-            Flag.bool("revoke-tokens", "End the backup's API tokens, which otherwise stay valid"),
-            Flag.duration("rejoin-within", "How long to wait for a node before its tasks move")
+                "Remove and lock out the previous nodes; services without configured backups"
+                    + " start with empty volumes"),
+            Flag.bool(
+                "revoke-tokens", "Revoke the API tokens in the backup, which otherwise stay valid"),
+            Flag.duration(
+                    "rejoin-within", "How long to wait for a node before rescheduling its tasks")
                 .byDefault("5m"))
         .flags(SwarmRepositoryCommands.FLAGS)
         .examples(
@@ -280,9 +286,9 @@ final class SwarmBackupCommands {
   static Leaf rejoin() {
     return Leaf.of(
             "HOST:PORT",
-            "Connect this node to its swarm's manager at a new address, after a restore. It keeps"
-                + " its id and its tasks. A former manager becomes a worker and saves its state as"
-                + " a backup in the data directory, below 'superseded'.")
+            "Reconnect this node to a restored swarm at a new manager address. The node"
+                + " keeps its ID and tasks. If it was a manager, it becomes a worker and backs"
+                + " up its old state under 'superseded' in the data directory.")
         .examples("skein swarm rejoin 192.168.99.100:2377")
         .calls(
             (context, arguments, client) -> {

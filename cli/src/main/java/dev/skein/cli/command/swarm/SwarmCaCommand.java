@@ -27,11 +27,12 @@ final class SwarmCaCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS]",
-            "Show the swarm's root certificate, or replace it and every node's certificate.")
+            "Show or rotate the swarm root CA certificate. Rotation replaces all node"
+                + " certificates.")
         .flags(
-            Flag.bool("rotate", "Make a new root; the join tokens change with it"),
+            Flag.bool("rotate", "Rotate the root CA, which also changes the join tokens"),
             SwarmCommands.CERT_EXPIRY,
-            Flag.bool("wait", "Wait for a rotation that is under way"),
+            Flag.bool("wait", "Wait for a rotation in progress"),
             Flag.bool("detach", 'd', "Do not wait for the rotation"),
             ServiceFlags.QUIET)
         .examples("skein swarm ca", "skein swarm ca --rotate")

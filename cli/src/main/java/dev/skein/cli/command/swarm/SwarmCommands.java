@@ -33,65 +33,61 @@ public final class SwarmCommands {
       Flag.string(
           "advertise-addr",
           "string",
-          "Address that other nodes reach this one at (format: <ip|interface>[:port])");
+          "Address advertised to other nodes (format: <ip|interface>[:port])");
   static final Flag LISTEN =
-      Flag.string(
-              "listen-addr", "node-addr", "Address to listen at (format: <ip|interface>[:port])")
+      Flag.string("listen-addr", "node-addr", "Listen address (format: <ip|interface>[:port])")
           .byDefault(Defaults.LISTEN_ADDRESS);
   public static final Flag POOL =
       Flag.list(
-          "default-addr-pool",
-          "cidr",
-          "Range that the subnets of networks are taken from (default 10.0.0.0/8)");
+          "default-addr-pool", "cidr", "Address pool for network subnets (default 10.0.0.0/8)");
   private static final Flag POOL_MASK =
-      Flag.uint("default-addr-pool-mask-length", "Length of the subnets' prefix").byDefault("24");
+      Flag.uint("default-addr-pool-mask-length", "Prefix length of subnets from the pool")
+          .byDefault("24");
   static final Flag DATA_ADDRESS =
-      Flag.string(
-          "data-path-addr",
-          "string",
-          "Address or interface for the networks' traffic between nodes");
+      Flag.string("data-path-addr", "string", "Address or interface for overlay network traffic");
   private static final Flag DATA_PORT =
-      Flag.uint("data-path-port", "UDP port of the networks' traffic between nodes (1024-49151)")
+      Flag.uint("data-path-port", "UDP port for overlay network traffic (1024-49151)")
           .byDefault("4789");
   static final Flag AVAILABILITY =
-      Flag.choice("availability", "Availability of the node", "active", "pause", "drain")
+      Flag.choice("availability", "Node availability", "active", "pause", "drain")
           .byDefault("active");
   static final Flag CERT_EXPIRY =
-      Flag.duration("cert-expiry", "How long a node's certificate is valid, for example 2160h");
+      Flag.duration("cert-expiry", "Validity period of node certificates");
   private static final Flag HEARTBEAT =
-      Flag.duration("dispatcher-heartbeat", "How often nodes report to a manager");
+      Flag.duration("dispatcher-heartbeat", "Interval between node heartbeats");
   private static final Flag RESTART_TIMEOUT =
       Flag.duration("restart-timeout", "How long a node keeps its tasks while its daemon restarts");
   private static final Flag HISTORY =
-      Flag.uint("task-history-limit", "How many finished tasks are kept for each slot");
+      Flag.uint("task-history-limit", "Number of finished tasks to keep per replica");
   private static final Flag SNAPSHOT_INTERVAL =
       Flag.uint("snapshot-interval", "Log entries between Raft snapshots");
 
   private static final Flag ENCRYPT =
-      Flag.bool("encrypt", "Send all traffic between nodes through WireGuard");
+      Flag.bool("encrypt", "Encrypt all traffic between nodes with WireGuard");
   private static final Flag ENCRYPT_PORT =
-      Flag.uint("encrypt-port", "UDP port of the encrypted traffic; 2377 at first");
+      Flag.uint("encrypt-port", "UDP port for WireGuard (initially 2377)");
   private static final Flag AUTO_REBALANCE =
-      Flag.bool("auto-rebalance", "Rebalance when a node joins or returns");
+      Flag.bool("auto-rebalance", "Rebalance tasks automatically when a node joins or recovers");
   public static final Flag AUTOPILOT =
       Flag.bool(
           "autopilot",
-          "Keep replicas spread, and replace a dead manager with a worker that has the label"
-              + " skein.promotable");
+          "Automatically keep replicas spread across nodes, and replace failed"
+              + " managers with workers labeled skein.promotable");
   private static final Flag AUTOPILOT_REPLACE_AFTER =
       Flag.duration(
               "autopilot-replace-after",
-              "How long a manager is down before the autopilot replaces it")
+              "How long a manager must be down before autopilot replaces it")
           .byDefault("10m");
   public static final Flag EPHEMERAL =
-      Flag.bool("ephemeral", "Remove this worker once it is down for --ephemeral-after");
+      Flag.bool(
+          "ephemeral", "Remove this worker automatically when it stays down for --ephemeral-after");
   public static final Flag EPHEMERAL_AFTER =
-      Flag.duration("ephemeral-after", "How long an ephemeral worker is down before it is removed")
+      Flag.duration("ephemeral-after", "How long an ephemeral worker must be down before removal")
           .byDefault("10m");
   private static final Flag STRATEGY =
       Flag.choice(
           "placement-strategy",
-          "How tasks of services that name no strategy are placed",
+          "Placement strategy for services that do not set one",
           "spread",
           "binpack");
 
@@ -105,36 +101,32 @@ public final class SwarmCommands {
 
   public static Group group() {
     return new Group(
-        "Make, join and manage a swarm",
-        new Entry("init", "Make this node the first manager of a swarm", SwarmCommands::init),
+        "Create, join and manage a swarm",
+        new Entry("init", "Initialize a swarm", SwarmCommands::init),
         new Entry("join", "Join a swarm as a manager or a worker", SwarmCommands::join),
-        new Entry("join-token", "Show or change the tokens for joining", SwarmCommands::joinToken),
+        new Entry("join-token", "Show or rotate join tokens", SwarmCommands::joinToken),
         new Entry("leave", "Leave the swarm", SwarmCommands::leave),
-        new Entry("update", "Change the swarm's settings", SwarmCommands::update),
+        new Entry("update", "Update swarm settings", SwarmCommands::update),
         new Entry("ca", "Show or rotate the root certificate", SwarmCaCommand::leaf),
         new Entry("unlock", "Unlock this manager", SwarmUnlockCommands::unlock),
-        new Entry("unlock-key", "Show or change the unlock key", SwarmUnlockCommands::unlockKey),
+        new Entry("unlock-key", "Show or rotate the unlock key", SwarmUnlockCommands::unlockKey),
         new Entry(
             "backup",
-            "Save the swarm in a sealed file or a repository",
+            "Back up the swarm to an encrypted file or a repository",
             SwarmBackupCommands::backup),
         new Entry(
             "backup-inspect",
-            "Verify a backup and show what it holds",
+            "Verify a backup and show its contents",
             SwarmBackupCommands::inspect),
         new Entry("restore", "Restore a lost swarm from a backup", SwarmBackupCommands::restore),
-        new Entry("rejoin", "Connect this node to its restored swarm", SwarmBackupCommands::rejoin),
-        new Entry(
-            "upgrade", "Install another version of Skein, node by node", SwarmUpgradeCommand::leaf),
-        new Entry("rebalance", "Spread the tasks of all services anew", RebalanceCommands::swarm),
-        new Entry(
-            "consolidate",
-            "Empty nodes by packing tasks onto others",
-            RebalanceCommands::consolidate));
+        new Entry("rejoin", "Reconnect this node to a restored swarm", SwarmBackupCommands::rejoin),
+        new Entry("upgrade", "Upgrade Skein one node at a time", SwarmUpgradeCommand::leaf),
+        new Entry("rebalance", "Spread the tasks of all services evenly", RebalanceCommands::swarm),
+        new Entry("consolidate", "Pack tasks onto fewer nodes", RebalanceCommands::consolidate));
   }
 
   static Leaf init() {
-    return Leaf.of("[OPTIONS]", "Make this node the first manager of a new swarm.")
+    return Leaf.of("[OPTIONS]", "Initialize a swarm with this node as its first manager.")
         .flags(
             ADVERTISE,
             DATA_ADDRESS,
@@ -226,14 +218,19 @@ public final class SwarmCommands {
 
   static Leaf join() {
     return Leaf.of(
-            "[OPTIONS] HOST:PORT", "Join a swarm; the token says whether as manager or worker.")
+            "[OPTIONS] HOST:PORT",
+            "Join a swarm. The token determines whether this node becomes a manager or a"
+                + " worker.")
         .flags(
-            Flag.string("token", "string", "Token of the swarm, from 'join-token'"),
+            Flag.string("token", "string", "Join token, from 'skein swarm join-token'"),
             ADVERTISE,
             DATA_ADDRESS,
             LISTEN,
             AVAILABILITY,
-            Flag.bool("behind-nat", "Only the encrypted tunnel leads to the advertised address"),
+            Flag.bool(
+                "behind-nat",
+                "Join from behind NAT; the advertised address is reachable only through the"
+                    + " encrypted tunnel"),
             EPHEMERAL,
             EPHEMERAL_AFTER)
         .examples("skein swarm join --token SWMTKN-1-… 192.168.99.100:2377")
@@ -287,9 +284,9 @@ public final class SwarmCommands {
   }
 
   static Leaf joinToken() {
-    return Leaf.of("[OPTIONS] (worker|manager)", "Show or change the token for joining.")
+    return Leaf.of("[OPTIONS] (worker|manager)", "Show or rotate a join token.")
         .flags(
-            Flag.bool("rotate", "Make a new token; the old one is void"),
+            Flag.bool("rotate", "Generate a new token and invalidate the old one"),
             Flag.bool("quiet", 'q', "Print only the token"))
         .words("worker", "manager")
         .examples("skein swarm join-token worker", "skein swarm join-token --rotate -q manager")
@@ -354,7 +351,10 @@ public final class SwarmCommands {
   static Leaf leave() {
     return Leaf.of("[OPTIONS]", "Leave the swarm, which deletes this node's tasks and their logs.")
         .flags(
-            Flag.bool("force", 'f', "Leave even as a manager, and even if this costs the quorum"))
+            Flag.bool(
+                "force",
+                'f',
+                "Leave even if this node is a manager or the swarm would lose quorum"))
         .examples("skein swarm leave", "skein swarm leave --force")
         .calls(
             (context, arguments, client) -> {
@@ -388,7 +388,7 @@ public final class SwarmCommands {
   }
 
   static Leaf update() {
-    return Leaf.of("[OPTIONS]", "Change the swarm's settings.")
+    return Leaf.of("[OPTIONS]", "Update swarm settings.")
         .flags(
             CERT_EXPIRY,
             HEARTBEAT,
@@ -401,15 +401,15 @@ public final class SwarmCommands {
             AUTOPILOT_REPLACE_AFTER,
             ENCRYPT,
             ENCRYPT_PORT,
-            Flag.string("name", "string", "The swarm's name in notifications"),
+            Flag.string("name", "string", "Swarm name shown in notifications"),
             Flag.string(
                 "floating-address",
                 "ip",
-                "IPv4 address that moves to a living node; '' to remove it"),
+                "Floating IP (IPv4) that fails over between nodes; '' to remove"),
             Flag.string(
                 "floating-address-job",
                 "service",
-                "Global job that each new holder of that address runs; '' for none"),
+                "Global job to run on a node when it takes over the floating IP; '' for none"),
             SwarmUnlockCommands.AUTOLOCK)
         .flags(ClusterBackupFlags.all())
         .flags(ClusterLogFlags.all())

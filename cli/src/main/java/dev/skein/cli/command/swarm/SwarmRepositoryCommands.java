@@ -40,15 +40,16 @@ import org.jspecify.annotations.Nullable;
 final class SwarmRepositoryCommands {
   static final List<Flag> FLAGS =
       List.of(
-          Flag.string("repository", "url", "Restore the state, images and volumes from there"),
-          Flag.string("password-file", "file", "File with the repository's password"),
-          Flag.string("keys-file", "file", "File with the repository's S3 keys or SSH key"),
           Flag.string(
-              "trust", "file", "The SFTP server's host keys, or the S3 server's private CA"),
-          Flag.string("swarm", "name", "Which swarm, if the repository has backups of several"),
-          Flag.string("snapshot", "id", "Which backup of the state; by default the latest"),
-          Flag.bool("dry-run", "Only show what the repository would bring back"),
-          Flag.duration("timeout", "How long to wait for the services at the end").byDefault("5m"));
+              "repository", "url", "Restore state, images and volumes from this repository"),
+          Flag.string("password-file", "file", "File containing the repository password"),
+          Flag.string("keys-file", "file", "File containing the S3 credentials or SSH key"),
+          Flag.string("trust", "file", "SFTP host keys or private S3 CA certificate to trust"),
+          Flag.string("swarm", "name", "Swarm to restore, if the repository contains several"),
+          Flag.string("snapshot", "id", "State snapshot to restore; by default the latest"),
+          Flag.bool("dry-run", "Only show what would be restored from the repository"),
+          Flag.duration("timeout", "Maximum time to wait for the restored services")
+              .byDefault("5m"));
 
   private static final Duration READY_WITHIN = Duration.ofMinutes(1);
   private static final Duration RUNNING_WITHIN = Duration.ofMinutes(5);

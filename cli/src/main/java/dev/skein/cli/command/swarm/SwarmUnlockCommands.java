@@ -69,9 +69,10 @@ final class SwarmUnlockCommands {
   }
 
   static Leaf unlockKey() {
-    return Leaf.of("[OPTIONS]", "Show or change the key that unlocks managers.")
+    return Leaf.of("[OPTIONS]", "Show or rotate the manager unlock key.")
         .flags(
-            Flag.bool("rotate", "Make a new key; managers that are down still need the old one"),
+            Flag.bool(
+                "rotate", "Generate a new key; managers that are down still need the old key"),
             Flag.bool("quiet", 'q', "Print only the key"))
         .examples("skein swarm unlock-key -q", "skein swarm unlock-key --rotate")
         .calls(SwarmUnlockCommands::runUnlockKey);

@@ -43,18 +43,20 @@ final class SwarmUpgradeCommand {
   static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS]",
-            "Install a package of Skein node by node: workers, managers, then the leader. Tasks"
-                + " keep running. If something gets worse, that node goes back and the upgrade"
-                + " stops; the same command resumes it. Without options, follow the running upgrade"
-                + " or show how the last one ended.")
+            "Upgrade Skein one node at a time: workers, managers, then the leader. Tasks"
+                + " keep running. If upgrading a node causes a problem, Skein rolls that node"
+                + " back and stops; run the same command to resume. Without options, follow"
+                + " the current upgrade or show the last result.")
         .flags(
             Flag.string("package", "file", "The .deb or .tar.gz to install"),
-            Flag.bool("rollback", "Undo the last upgrade"),
-            Flag.bool("stop", "End the running upgrade after its current node"),
-            Flag.list("node", "node", "Only this node"),
-            Flag.duration("timeout", "How long a node has to come back healthy").byDefault("2m"),
-            Flag.duration("monitor", "How long it must then stay healthy").byDefault("10s"),
-            Flag.bool("detach", 'd', "Do not wait for the end"))
+            Flag.bool("rollback", "Roll back the last upgrade"),
+            Flag.bool("stop", "Stop the upgrade after the current node"),
+            Flag.list("node", "node", "Upgrade only this node"),
+            Flag.duration("timeout", "Maximum time for an upgraded node to become healthy")
+                .byDefault("2m"),
+            Flag.duration("monitor", "How long an upgraded node must stay healthy")
+                .byDefault("10s"),
+            Flag.bool("detach", 'd', "Do not wait for completion"))
         .examples(
             "skein swarm upgrade --package skein_0.2.0_amd64.deb",
             "skein swarm upgrade --package skein_0.2.0_amd64.deb --node web-1",

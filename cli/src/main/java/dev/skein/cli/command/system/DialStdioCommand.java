@@ -19,14 +19,14 @@ public final class DialStdioCommand {
     return new Group(
         "Commands for other programs",
         new Entry(
-            "dial-stdio", "Join standard input and output to the daemon", DialStdioCommand::leaf));
+            "dial-stdio", "Proxy standard input and output to the daemon", DialStdioCommand::leaf));
   }
 
   private static Leaf leaf() {
     return Leaf.of(
             "",
-            "Join standard input and output to the API of this machine's daemon. Clients run this"
-                + " for a host like ssh://USER@HOST.")
+            "Proxy standard input and output to the local daemon API. Clients use this"
+                + " command for ssh:// connections.")
         .examples("skein system dial-stdio")
         .does(
             (context, arguments) -> {

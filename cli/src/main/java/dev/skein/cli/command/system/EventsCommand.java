@@ -37,16 +37,16 @@ public final class EventsCommand {
   private EventsCommand() {}
 
   public static Leaf leaf() {
-    return Leaf.of("[OPTIONS]", "Show what happens in the swarm, as it happens.")
+    return Leaf.of("[OPTIONS]", "Stream swarm events in real time.")
         .flags(
             ListingFlags.FILTER,
-            Flag.string("format", "string", "Print with a template, or 'json'"),
+            Flag.string("format", "string", "Output format: 'json' or a Go template"),
             Flag.string("since", "string", "Also show events since this time"),
             Flag.string("until", "string", "Stop at this time"),
             Flag.uint(
                 "after-index",
-                "Show also what happened after this index, for example that of the last event seen"
-                    + " ({{.index}})"))
+                "Also show events after this index, such as the {{.index}} of the last event"
+                    + " you received"))
         .examples(
             "skein events",
             "skein events --since 10m --until 0s --filter type=service",

@@ -21,7 +21,8 @@ public final class InfoCommand {
   public static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS]",
-            "Show the state of the daemon and its swarm, and what this node can't do and why.")
+            "Show daemon and swarm information, including which features are unavailable"
+                + " on this node and why.")
         .flags(InspectPrinter.FORMAT_ONE)
         .examples("skein info", "skein info --format '{{.Swarm.LocalNodeState}}'")
         .readOnly()

@@ -31,7 +31,7 @@ public final class VersionCommand {
   }
 
   public static Leaf leaf() {
-    return Leaf.of("[OPTIONS]", "Show the versions of the client and of the daemon.")
+    return Leaf.of("[OPTIONS]", "Show the client and daemon versions.")
         .flags(InspectPrinter.FORMAT_ONE)
         .examples("skein version", "skein version --format '{{.Server.Version}}'")
         .readOnly()

@@ -27,7 +27,7 @@ public final class ExecCommand {
       List.of(
           Flag.list("env", 'e', "list", "Set an environment variable"),
           Flag.string("user", 'u', "string", "Run as this user: name|uid[:group|gid]"),
-          Flag.string("workdir", 'w', "string", "Run in this directory"));
+          Flag.string("workdir", 'w', "string", "Working directory"));
 
   /// How often the terminal's size is read: Java has no public API for SIGWINCH.
   private static final long RESIZE_NANOS = 300_000_000;
@@ -44,11 +44,11 @@ public final class ExecCommand {
   public static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] SERVICE[.SLOT|.NODE]|TASK COMMAND [ARG...]",
-            "Run a command in a running task, on whichever node it is, and exit with its code. A"
-                + " service alone means its first running task.")
+            "Run a command in a running task on any node, and return its exit code. If"
+                + " you give only a service name, Skein uses its first running task.")
         .flags(
             Flag.bool("interactive", 'i', "Pass standard input to the command"),
-            Flag.bool("tty", 't', "Give the command a terminal"))
+            Flag.bool("tty", 't', "Allocate a pseudo-TTY"))
         .flags(FLAGS)
         .optionsFirst()
         .naming(Naming.SERVICES)
@@ -62,10 +62,11 @@ public final class ExecCommand {
   public static Leaf console() {
     return Leaf.of(
             "[OPTIONS] SERVICE[.SLOT|.NODE]|TASK",
-            "Attach to the serial console of a virtual machine, on whichever node it is. It begins"
-                + " with the recent output. Ctrl-] detaches, and the machine keeps running.")
+            "Attach to the serial console of a VM on any node, starting with its recent"
+                + " output. Press Ctrl-] to detach and leave the VM running.")
         .flags(
-            Flag.string("detach-keys", "string", "The keys that detach, such as ctrl-p,ctrl-q")
+            Flag.string(
+                    "detach-keys", "string", "Key sequence for detaching, such as ctrl-p,ctrl-q")
                 .reading(DetachKeys::parse))
         .naming(Naming.SERVICES)
         .examples("skein console erp", "skein console --detach-keys ctrl-p,ctrl-q erp.2")

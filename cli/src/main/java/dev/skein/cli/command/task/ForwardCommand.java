@@ -37,9 +37,9 @@ public final class ForwardCommand {
   public static Leaf leaf() {
     return Leaf.of(
             "SERVICE[.SLOT|.NODE]|TASK [LOCAL:]PORT",
-            "Connect a port on this machine's loopback address to a TCP port of a running task,"
-                + " until you interrupt the command. The port needs no publishing. The local port"
-                + " is the same unless you give another; 0 takes a free one.")
+            "Forward a port on localhost to a TCP port of a running task until you press"
+                + " Ctrl-C. The port does not need to be published. LOCAL defaults to PORT;"
+                + " use 0 to pick a free port.")
         .naming(Naming.SERVICES)
         .examples("skein forward db 5432", "skein forward shop_db.1 15432:5432")
         .does(ForwardCommand::run);

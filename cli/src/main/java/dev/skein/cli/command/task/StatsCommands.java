@@ -36,7 +36,7 @@ public final class StatsCommands {
   private static final String NET_IO = "NET I/O PER SECOND";
 
   private static final Flag NO_STREAM =
-      Flag.bool("no-stream", "Print once and end, as without a terminal");
+      Flag.bool("no-stream", "Print once and exit (automatic without a terminal)");
 
   private StatsCommands() {}
 
@@ -49,7 +49,7 @@ public final class StatsCommands {
   public static Leaf service() {
     return Leaf.of(
             "[OPTIONS] SERVICE",
-            "Show what the tasks of a service use now, and what goes through the mesh for it.")
+            "Show live CPU and memory usage and routing mesh traffic for a service.")
         .flags(NO_STREAM, ListingFlags.FORMAT)
         .naming(Naming.SERVICES)
         .examples("skein service stats web", "skein service stats --no-stream --format json web")
@@ -63,7 +63,8 @@ public final class StatsCommands {
   }
 
   public static Leaf everyTask() {
-    return Leaf.of("[OPTIONS] [SERVICE...]", "Show what tasks use now, on all nodes.")
+    return Leaf.of(
+            "[OPTIONS] [SERVICE...]", "Show live CPU and memory usage of tasks on all nodes.")
         .flags(NO_STREAM, ListingFlags.FORMAT)
         .naming(Naming.SERVICES)
         .examples("skein stats", "skein stats --no-stream web db")
@@ -89,7 +90,8 @@ public final class StatsCommands {
 
   public static Leaf node() {
     return Leaf.of(
-            "[OPTIONS] [NODE]", "Show what nodes use now; with a name, one node and its tasks.")
+            "[OPTIONS] [NODE]",
+            "Show live CPU and memory usage of all nodes, or of NODE and its tasks.")
         .flags(NO_STREAM, ListingFlags.FORMAT)
         .naming(Naming.NODES)
         .examples("skein node top", "skein node top node-2", "skein node top --no-stream self")
@@ -107,7 +109,7 @@ public final class StatsCommands {
   }
 
   public static Leaf cluster() {
-    return Leaf.of("[OPTIONS]", "Show what nodes and services use now.")
+    return Leaf.of("[OPTIONS]", "Show live CPU and memory usage of nodes and services.")
         .flags(NO_STREAM, ListingFlags.FORMAT)
         .examples("skein top", "skein top --no-stream")
         .calls(showing(StatsCommands::ofCluster));

@@ -13,16 +13,15 @@ public final class TaskInspectCommand {
   public static Group group() {
     return new Group(
         "Inspect and migrate tasks. `skein service ps` and `skein node ps` list them.",
-        new Entry("inspect", "Show everything about tasks", TaskInspectCommand::leaf),
-        new Entry(
-            "migrate", "Move a running virtual machine to another node", MigrateCommand::leaf));
+        new Entry("inspect", "Show detailed information on tasks", TaskInspectCommand::leaf),
+        new Entry("migrate", "Live-migrate a VM to another node", MigrateCommand::leaf));
   }
 
   private static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] TASK [TASK...]",
-            "Show everything about tasks, also about those that have ended and that history still"
-                + " has.")
+            "Show detailed information on tasks, including finished tasks in the task"
+                + " history.")
         .flags(InspectPrinter.FORMAT)
         .examples(
             "skein task inspect 0znn1jhdq4zo",

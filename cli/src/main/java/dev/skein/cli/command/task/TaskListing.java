@@ -25,9 +25,9 @@ public final class TaskListing {
       List.of(
           ListingFlags.FILTER,
           ListingFlags.FORMAT,
-          Flag.bool("no-resolve", "Print ids rather than names"),
+          Flag.bool("no-resolve", "Print IDs instead of names"),
           ListingFlags.NO_TRUNC,
-          Flag.bool("quiet", 'q', "Print only ids of tasks"));
+          Flag.bool("quiet", 'q', "Print only task IDs"));
 
   private static final String TABLE =
       "{{.ID}}\t{{.Name}}\t{{.Image}}\t{{.Node}}\t{{.DesiredState}}\t{{.CurrentState}}"

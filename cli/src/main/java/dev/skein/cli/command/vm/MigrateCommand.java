@@ -31,13 +31,14 @@ public final class MigrateCommand {
   public static Leaf leaf() {
     return Leaf.of(
             "[OPTIONS] TASK|SERVICE[.SLOT]",
-            "Move a running virtual machine with its disks to another node. It keeps its addresses"
-                + " and its open connections, and pauses for a moment.")
+            "Live-migrate a VM and its disks to another node. The VM pauses briefly, and"
+                + " keeps its addresses and open connections.")
         .flags(
-            Flag.string("to", "node", "Node that gets the machine (default: the best one)"),
-            Flag.of("rate", "bytes", "Copy at most this much in a second", Quantity::bytes),
-            Flag.bool("cold", "If it can't migrate, restart it there, with its volumes"),
-            Flag.bool("dry-run", "Only check the migration, and show where it would go"))
+            Flag.string("to", "node", "Destination node (default: the best one)"),
+            Flag.of("rate", "bytes", "Maximum transfer rate per second", Quantity::bytes),
+            Flag.bool(
+                "cold", "If live migration is impossible, move the volumes and restart the VM"),
+            Flag.bool("dry-run", "Only check the migration and show the destination"))
         .flags(VolumeJobProgress.FLAGS)
         .examples("skein task migrate erp", "skein task migrate erp.2 --to w2 --rate 50m")
         .calls(

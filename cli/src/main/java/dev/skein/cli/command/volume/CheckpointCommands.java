@@ -39,14 +39,19 @@ final class CheckpointCommands {
   static Leaf checkpoint() {
     return Leaf.of(
             "[OPTIONS] VOLUME|REPLICA|SERVICE",
-            "Keep one instant of a replica's volumes or a machine's disks on their node, while the"
-                + " tasks run. A checkpoint is no backup: it is lost with that node.")
+            "Create a checkpoint: a point-in-time copy of volumes or VM disks, taken"
+                + " while tasks are running. Unlike a backup, a checkpoint is stored on the"
+                + " same node and is lost with that node.")
         .flags(
-            Flag.string("name", "name", "Name by which the checkpoint is found"),
-            Flag.of("keep", "duration", "How long it stays", GoDuration::parseWithDays)
+            Flag.string("name", "name", "Checkpoint name"),
+            Flag.of(
+                    "keep",
+                    "duration",
+                    "How long to keep the checkpoint",
+                    GoDuration::parseWithDays)
                 .byDefault("7d"),
-            Flag.string("node", "node", "Node that has it, if several have a volume of that name"),
-            Flag.duration("pause-limit", "How long the tasks may be frozen").byDefault("10s"))
+            Flag.string("node", "node", "Node that stores the volume, if the name is ambiguous"),
+            Flag.duration("pause-limit", "Maximum time to freeze the tasks").byDefault("10s"))
         .flags(VolumeJobProgress.FLAGS)
         .naming(VolumeMoveCommands.VOLUMES)
         .examples("skein volume checkpoint db", "skein volume checkpoint db.1 --name v16 --keep 2d")
@@ -68,9 +73,8 @@ final class CheckpointCommands {
 
   static Leaf checkpoints() {
     return Leaf.of(
-            "[OPTIONS] [VOLUME|REPLICA|SERVICE]",
-            "List the checkpoints of all nodes, the newest first.")
-        .flags(Flag.string("node", "node", "List only this node's"))
+            "[OPTIONS] [VOLUME|REPLICA|SERVICE]", "List checkpoints on all nodes, newest first.")
+        .flags(Flag.string("node", "node", "List only checkpoints on this node"))
         .flags(ListingFlags.FORMAT, ListingFlags.QUIET, ListingFlags.NO_TRUNC)
         .naming(VolumeMoveCommands.VOLUMES)
         .examples("skein volume checkpoints", "skein volume checkpoints db")
@@ -116,10 +120,11 @@ final class CheckpointCommands {
   static Leaf revert() {
     return Leaf.of(
             "[OPTIONS] VOLUME|REPLICA|SERVICE [CHECKPOINT]",
-            "Return volumes to a checkpoint, by default the newest, and restart their tasks on its"
-                + " node. The present data is kept as an old copy, and the checkpoint stays.")
+            "Revert volumes to a checkpoint (the newest by default), and restart their"
+                + " tasks on the node that stores it. Skein keeps the checkpoint and retains a"
+                + " copy of the replaced data.")
         .flags(
-            Flag.string("node", "node", "Node that has the checkpoint"),
+            Flag.string("node", "node", "Node that stores the checkpoint"),
             Flag.bool("dry-run", "Only show the checkpoint's age, and what would be lost"),
             Confirmation.FORCE)
         .flags(VolumeJobProgress.FLAGS)

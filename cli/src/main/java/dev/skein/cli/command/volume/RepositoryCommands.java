@@ -43,33 +43,35 @@ final class RepositoryCommands {
               + " AWS_SECRET_ACCESS_KEY=...");
   private static final Flag TRUST =
       Flag.string(
-          "trust", "file", "The SFTP server's lines of known_hosts, or the S3 server's private CA");
+          "trust", "file", "SFTP known_hosts entries or private S3 CA certificate to trust");
   private static final Flag LABEL = Flag.pairs("label", 'l', "Set a label (KEY=VALUE)");
   private static final Flag INTERVAL =
       Flag.of(
           "check-interval",
           "duration",
-          "Time between checks, 7d by default; 0 for none",
+          "Interval between integrity checks, 7d by default; 0 to disable",
           GoDuration::parseWithDays);
-  private static final Flag NO_CHECK = Flag.bool("no-check", "Store it without trying it");
+  private static final Flag NO_CHECK =
+      Flag.bool("no-check", "Save the settings without testing the repository");
 
   private RepositoryCommands() {}
 
   static Group group() {
     return new Group(
-        "Manage the restic repositories that volumes are backed up to",
-        new Entry("add", "Create a repository, or open one", RepositoryCommands::add),
-        Entry.ls("List the repositories", RepositoryCommands::ls),
-        new Entry("inspect", "Show everything about repositories", RepositoryCommands::inspect),
-        new Entry("update", "Change a repository's URL or secrets", RepositoryCommands::update),
-        new Entry("check", "Check a repository for damage", RepositoryCommands::check),
-        Entry.rm("Forget repositories", RepositoryCommands::rm));
+        "Manage restic repositories for backups",
+        new Entry("add", "Add a new or existing repository", RepositoryCommands::add),
+        Entry.ls("List repositories", RepositoryCommands::ls),
+        new Entry(
+            "inspect", "Show detailed information on repositories", RepositoryCommands::inspect),
+        new Entry("update", "Update a repository's URL or secrets", RepositoryCommands::update),
+        new Entry("check", "Check the integrity of a repository", RepositoryCommands::check),
+        Entry.rm("Remove repositories, keeping their data", RepositoryCommands::rm));
   }
 
   private static Leaf add() {
     return Leaf.of(
             "[OPTIONS] NAME URL",
-            "Add a repository. A node creates it, or opens the one that is there. URL is an"
+            "Add a backup repository, initializing it if it does not exist. URL is an"
                 + " absolute path, sftp:USER@HOST:PATH, sftp://USER@HOST:PORT/PATH or"
                 + " s3:HOST/BUCKET.")
         .flags(PASSWORD, KEYS, TRUST, LABEL, INTERVAL, NO_CHECK)
@@ -97,9 +99,9 @@ final class RepositoryCommands {
   private static Leaf update() {
     return Leaf.of(
             "[OPTIONS] REPOSITORY",
-            "Change a repository, and try it. A new URL must lead to the same backups.")
+            "Update and test a repository. A new URL must point to the same backups.")
         .flags(
-            Flag.string("url", "url", "Where the repository is"),
+            Flag.string("url", "url", "Repository URL"),
             PASSWORD,
             KEYS,
             TRUST,
@@ -188,7 +190,7 @@ final class RepositoryCommands {
   }
 
   private static Leaf ls() {
-    return Leaf.of("[OPTIONS]", "List the repositories. Filters: id, name, label.")
+    return Leaf.of("[OPTIONS]", "List repositories. Filters: id, name, label.")
         .flags(ListingFlags.FILTER, ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples("skein volume repository ls")
         .readOnly()
@@ -210,7 +212,8 @@ final class RepositoryCommands {
 
   private static Leaf inspect() {
     return Leaf.of(
-            "[OPTIONS] REPOSITORY [REPOSITORY...]", "Show everything about repositories, as JSON.")
+            "[OPTIONS] REPOSITORY [REPOSITORY...]",
+            "Show detailed information on repositories, as JSON.")
         .flags(InspectPrinter.FORMAT)
         .naming(NAMING)
         .examples("skein volume repository inspect nas")
@@ -221,7 +224,7 @@ final class RepositoryCommands {
   private static Leaf rm() {
     return Leaf.of(
             "REPOSITORY [REPOSITORY...]",
-            "Forget repositories that no service names. Their snapshots stay where they are.")
+            "Remove repositories that no service references. Their snapshots are not deleted.")
         .naming(NAMING)
         .examples("skein volume repository rm nas")
         .calls(ForEachArgument.removing(PATH));

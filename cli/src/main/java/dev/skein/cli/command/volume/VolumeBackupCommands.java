@@ -38,31 +38,34 @@ public final class VolumeBackupCommands {
 
   private static final String VOLUMES = "/skein/v1/volumes";
   private static final Flag REPOSITORY =
-      Flag.string("repository", "name", "Look only in this repository");
+      Flag.string("repository", "name", "Search only this repository");
 
   private VolumeBackupCommands() {}
 
   static Leaf backup() {
     return Leaf.of(
             "[OPTIONS] VOLUME",
-            "Back up a volume, with the other volumes of its replicas. What is not given here comes"
-                + " from the service's --backup-* settings, also which snapshots stay.")
+            "Back up a volume and the other volumes of the replicas that use it."
+                + " Retention and omitted options follow the --backup-* settings of the"
+                + " service.")
         .flags(
-            Flag.string("node", "node", "Node that has it, if several have a volume of that name"),
-            Flag.string("repository", "name", "Where the backup goes; by default the only one"),
+            Flag.string("node", "node", "Node that stores the volume, if the name is ambiguous"),
+            Flag.string("repository", "name", "Backup repository; by default the only one"),
             Flag.choice(
                     "consistency",
-                    "Freeze or stop the tasks meanwhile, or run a command in one first",
+                    "Keep the backup consistent by freezing tasks, stopping them or running a"
+                        + " command first",
                     "freeze",
                     "stop",
                     "command")
                 .byDefault("freeze"),
-            Flag.duration("pause-limit", "How long the tasks may be frozen or stopped")
+            Flag.duration("pause-limit", "Maximum time a backup may freeze or stop tasks")
                 .byDefault("10s, or 2m with stop"),
             Flag.of(
                 "command",
                 "command",
-                "Run this in the task first, such as a dump",
+                "Command to run in the task before a backup, such as a database dump into"
+                    + " the volume",
                 text -> CommandWords.split(text).toArray(String[]::new)))
         .flags(VolumeJobProgress.FLAGS)
         .naming(VolumeMoveCommands.VOLUMES)
@@ -92,7 +95,7 @@ public final class VolumeBackupCommands {
   static Leaf snapshots() {
     return Leaf.of(
             "[OPTIONS] [VOLUME]",
-            "List the snapshots in the repositories, the newest first, whichever swarm made them.")
+            "List backup snapshots, newest first, including those created by other swarms.")
         .flags(REPOSITORY, ListingFlags.FORMAT, ListingFlags.QUIET, ListingFlags.NO_TRUNC)
         .naming(VolumeMoveCommands.VOLUMES)
         .examples("skein volume snapshots", "skein volume snapshots data")
@@ -129,8 +132,7 @@ public final class VolumeBackupCommands {
 
   static Leaf forget() {
     return Leaf.of(
-            "[OPTIONS] VOLUME SNAPSHOT",
-            "Remove a snapshot for good, such as one that was made by hand.")
+            "[OPTIONS] VOLUME SNAPSHOT", "Permanently delete a snapshot, such as a manual backup.")
         .flags(REPOSITORY)
         .examples("skein volume forget data 4bba301e")
         .calls(
@@ -161,16 +163,18 @@ public final class VolumeBackupCommands {
   static Leaf restore() {
     return Leaf.of(
             "[OPTIONS] [VOLUME]",
-            "Restore a volume from a snapshot, or bring the replicas of a lost node back on other"
-                + " nodes from their latest backups. Data that is replaced is kept as an old copy.")
+            "Restore a volume from a snapshot, or restore the replicas of a lost node"
+                + " onto other nodes from their latest backups. Skein retains a copy of any"
+                + " data it replaces.")
         .flags(
-            Flag.string("snapshot", "id", "Which snapshot").byDefault("latest"),
-            Flag.string("to", "node", "Node that gets the data; by default the one that has it"),
+            Flag.string("snapshot", "id", "Snapshot to restore").byDefault("latest"),
+            Flag.string(
+                "to", "node", "Destination node for the volume; by default the one that has it"),
             Flag.string("as", "name", "Restore a copy under this name"),
-            Flag.list("path", "path", "Only this file or directory of the volume; can be repeated"),
+            Flag.list("path", "path", "Restore only this file or directory (repeatable)"),
             Flag.bool("overwrite", "Replace the volume or the paths, and restart the tasks"),
-            Flag.string("lost", "node", "Restore all replicas that wait for this lost node"),
-            Flag.bool("all-lost", "The same for all nodes that are down or removed"),
+            Flag.string("lost", "node", "Restore all replicas that are waiting for this lost node"),
+            Flag.bool("all-lost", "Apply --lost to all down or removed nodes"),
             REPOSITORY,
             Flag.bool("dry-run", "Only show what would be restored, and where"),
             Confirmation.FORCE)

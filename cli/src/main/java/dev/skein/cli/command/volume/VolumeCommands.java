@@ -34,49 +34,49 @@ public final class VolumeCommands {
 
   public static Group group() {
     return new Group(
-        "Manage volumes",
+        "Manage volumes, backups and failover",
         new Entry("create", "Create a volume", VolumeCommands::create),
-        Entry.ls("List the volumes", VolumeCommands::ls),
-        new Entry("inspect", "Show everything about volumes", VolumeCommands::inspect),
+        Entry.ls("List volumes", VolumeCommands::ls),
+        new Entry("inspect", "Show detailed information on volumes", VolumeCommands::inspect),
         Entry.rm("Remove volumes with their data", VolumeCommands::rm),
         new Entry("prune", "Remove unused volumes", VolumeCommands::prune),
         new Entry(
             "move", "Move a volume and its replicas to another node", VolumeMoveCommands::move),
-        new Entry(
-            "failover",
-            "Start a lost node's replica on its standby",
-            VolumeFailoverCommand::command),
+        new Entry("failover", "Fail over a replica to its standby", VolumeFailoverCommand::command),
         new Entry(
             "checkpoint",
-            "Keep one instant of volumes on their node",
+            "Create a local point-in-time copy of volumes",
             CheckpointCommands::checkpoint),
-        new Entry("checkpoints", "List the checkpoints", CheckpointCommands::checkpoints),
-        new Entry("revert", "Return volumes to a checkpoint", CheckpointCommands::revert),
+        new Entry("checkpoints", "List checkpoints", CheckpointCommands::checkpoints),
+        new Entry("revert", "Revert volumes to a checkpoint", CheckpointCommands::revert),
         new Entry("backup", "Back up a volume", VolumeBackupCommands::backup),
-        new Entry("forget", "Remove a backup of a volume", VolumeBackupCommands::forget),
-        new Entry("snapshots", "List the backups of volumes", VolumeBackupCommands::snapshots),
+        new Entry("forget", "Delete a volume backup", VolumeBackupCommands::forget),
+        new Entry("snapshots", "List volume backups", VolumeBackupCommands::snapshots),
         new Entry(
-            "restore", "Restore a volume, or all of a lost node", VolumeBackupCommands::restore),
-        new Entry("repository", "Manage the places for backups", RepositoryCommands::group),
+            "restore",
+            "Restore a volume, or all volumes of a lost node",
+            VolumeBackupCommands::restore),
+        new Entry("repository", "Manage backup repositories", RepositoryCommands::group),
         new Entry(
             "jobs",
             "List or follow moves, backups, restores and standbys",
             VolumeMoveCommands::jobs),
+        new Entry("cancel", "Cancel a move, backup or restore", VolumeMoveCommands::cancel),
         new Entry(
-            "cancel", "Undo an unfinished move, backup or restore", VolumeMoveCommands::cancel),
-        new Entry(
-            "recover", "Make a volume of an old copy or a checkpoint", VolumeMoveCommands::recover),
-        new Entry("discard", "Delete an old copy or a checkpoint", VolumeMoveCommands::discard));
+            "recover",
+            "Create a volume from a retained copy or checkpoint",
+            VolumeMoveCommands::recover),
+        new Entry("discard", "Delete a retained copy or checkpoint", VolumeMoveCommands::discard));
   }
 
   private static Leaf create() {
     return Leaf.of(
             "[OPTIONS] [VOLUME]",
-            "Create a volume on this node. Services make theirs by themselves.")
+            "Create a volume on this node. Services create their volumes automatically.")
         .flags(
-            Flag.string("driver", 'd', "string", "Driver of the volume").byDefault("local"),
-            Flag.pairs("label", "Label of the volume (KEY=VALUE)"),
-            Flag.pairs("opt", 'o', "What to mount: type=, device= and o=, as for mount(8)"))
+            Flag.string("driver", 'd', "string", "Volume driver").byDefault("local"),
+            Flag.pairs("label", "Volume label (KEY=VALUE)"),
+            Flag.pairs("opt", 'o', "Driver option: type=, device= or o=, as in mount(8)"))
         .examples(
             "skein volume create data",
             "skein volume create -o type=nfs -o device=:/export -o o=addr=10.0.0.9 shared")
@@ -95,13 +95,13 @@ public final class VolumeCommands {
   private static Leaf ls() {
     return Leaf.of(
             "[OPTIONS]",
-            "List the volumes of this node. Filters: dangling, driver, label, name;"
+            "List volumes on this node. Filters: dangling, driver, label, name. Filters"
                 + " with --cluster: dangling, name, node.")
         .flags(
             ListingFlags.FILTER, ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only names"))
         .flags(
             Flag.bool(
-                "cluster", "List all nodes' volumes, with sizes, replicas, backups and standbys"))
+                "cluster", "List volumes on all nodes, with sizes, replicas, backups and standbys"))
         .examples(
             "skein volume ls",
             "skein volume ls --filter dangling=true -q",
@@ -129,7 +129,7 @@ public final class VolumeCommands {
   }
 
   private static Leaf inspect() {
-    return Leaf.of("[OPTIONS] VOLUME [VOLUME...]", "Show everything about volumes, as JSON.")
+    return Leaf.of("[OPTIONS] VOLUME [VOLUME...]", "Show detailed information on volumes, as JSON.")
         .flags(InspectPrinter.FORMAT, InspectPrinter.PRETTY)
         .naming(Naming.VOLUMES)
         .examples("skein volume inspect --format '{{.Mountpoint}}' data")
@@ -152,12 +152,11 @@ public final class VolumeCommands {
   private static Leaf rm() {
     return Leaf.of(
             "[OPTIONS] VOLUME [VOLUME...]",
-            "Remove volumes with their data, unless a container has them or a service refers to"
-                + " them.")
-        .flags(Flag.bool("force", 'f', "Do not fail for a volume that does not exist"))
+            "Remove volumes and their data, unless a container or service uses them.")
+        .flags(Flag.bool("force", 'f', "Do not fail if a volume does not exist"))
         .flags(
             Flag.bool(
-                "ignore-services", "Remove a volume although a service without tasks refers to it"))
+                "ignore-services", "Remove even if a service with no tasks references the volume"))
         .naming(Naming.VOLUMES)
         .examples("skein volume rm data", "skein volume rm --ignore-services data")
         .calls(REMOVAL_SECONDS, ForEachArgument.calling(VolumeCommands::remove));
@@ -174,14 +173,12 @@ public final class VolumeCommands {
   }
 
   private static Leaf prune() {
-    return Leaf.of(
-            "[OPTIONS]",
-            "Remove the anonymous volumes that no container has and no service refers to.")
+    return Leaf.of("[OPTIONS]", "Remove anonymous volumes that no container or service uses.")
         .flags(
             Flag.bool("all", 'a', "Remove unused named volumes too"),
             Confirmation.FORCE,
             ListingFlags.FILTER.named(
-                "filter", "Only volumes with label=KEY[=VALUE] or label!=KEY[=VALUE]"))
+                "filter", "Filter volumes: label=KEY[=VALUE] or label!=KEY[=VALUE]"))
         .examples("skein volume prune", "skein volume prune --all --filter label=tier=test")
         .calls(REMOVAL_SECONDS, VolumeCommands::removeUnused);
   }

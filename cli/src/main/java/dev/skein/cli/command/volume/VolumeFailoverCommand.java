@@ -24,10 +24,11 @@ final class VolumeFailoverCommand {
   static Leaf command() {
     return Leaf.of(
             "[OPTIONS] VOLUME",
-            "Start the replica of a lost or sick node on the node of its standby, with all its"
-                + " volumes. The writes after the standby's instant stay behind on the lost node.")
+            "Fail over a replica and all its volumes from a lost or unhealthy node to"
+                + " the standby node. Writes made since the last sync remain only on the"
+                + " failed node.")
         .flags(
-            Flag.string("from", "node", "The lost node, if several have a volume of that name"),
+            Flag.string("from", "node", "Failed node, if the volume name is ambiguous"),
             Flag.bool("dry-run", "Only show the standby's age, and what would be lost"),
             Confirmation.FORCE)
         .flags(VolumeJobProgress.FLAGS)

@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
 public final class VolumeJobProgress {
   public static final List<Flag> FLAGS =
       List.of(
-          Flag.bool("detach", 'd', "Print the id of the job, and do not wait for it"),
-          Flag.bool("quiet", 'q', "Print no progress"));
+          Flag.bool("detach", 'd', "Print the job ID and exit without waiting"),
+          Flag.bool("quiet", 'q', "Suppress progress output"));
 
   private static final long WAIT_NANOS = 200_000_000;
 

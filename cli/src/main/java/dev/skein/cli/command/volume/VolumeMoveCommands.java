@@ -46,20 +46,21 @@ public final class VolumeMoveCommands {
   static Leaf move() {
     return Leaf.of(
             "[OPTIONS] VOLUME",
-            "Copy a volume to another node while its tasks run, stop them, copy and verify the"
-                + " rest, and start them there. Their other volumes move along.")
+            "Move a volume and its tasks to another node. Skein copies the data while"
+                + " the tasks run, stops them to copy and verify the last changes, and starts"
+                + " them on the destination. Their other volumes move too.")
         .flags(
-            Flag.string("to", "node", "Node that gets the volume (required)"),
-            Flag.string("from", "node", "Node that has it, if several have a volume of that name"),
-            Flag.of("rate", "bytes", "Copy at most this much in a second", Quantity::bytes),
+            Flag.string("to", "node", "Destination node (required)"),
+            Flag.string("from", "node", "Node that stores the volume, if the name is ambiguous"),
+            Flag.of("rate", "bytes", "Maximum transfer rate per second", Quantity::bytes),
             Flag.of(
                     "keep-old",
                     "duration",
-                    "How long the old copy stays",
+                    "How long to retain the copy on the source node",
                     GoDuration::parseWithDays)
                 .byDefault("24h"),
-            Flag.bool("verify-all", "Compare all files' checksums while the tasks are stopped"),
-            Flag.bool("dry-run", "Only check the move, and show what it would take along"))
+            Flag.bool("verify-all", "Verify every file checksum while the tasks are stopped"),
+            Flag.bool("dry-run", "Only check the move and show what it includes"))
         .flags(VolumeJobProgress.FLAGS)
         .naming(VOLUMES)
         .examples(
@@ -95,9 +96,9 @@ public final class VolumeMoveCommands {
   static Leaf jobs() {
     return Leaf.of(
             "[OPTIONS] [JOB]",
-            "List the moves, backups, restores, checkpoints, standbys and failovers of volumes and"
-                + " the migrations of machines, the newest first, or follow one of them to its"
-                + " end.")
+            "List volume jobs, newest first: moves, backups, restores, checkpoints,"
+                + " standbys, failovers and VM migrations. With JOB, follow that job until it"
+                + " finishes.")
         .flags(ListingFlags.FORMAT, ListingFlags.QUIET, ListingFlags.NO_TRUNC)
         .naming(JOBS)
         .examples("skein volume jobs", "skein volume jobs 3k9x")
@@ -142,8 +143,8 @@ public final class VolumeMoveCommands {
   static Leaf cancel() {
     return Leaf.of(
             "JOB [JOB...]",
-            "Undo moves, migrations, backups or restores that have not switched to the new copy"
-                + " yet. Their tasks go on with the volumes that they had.")
+            "Cancel moves, migrations, backups or restores that have not yet switched to"
+                + " the new copy. Tasks continue with their original volumes.")
         .naming(JOBS)
         .examples("skein volume cancel 3k9x")
         .calls(
@@ -157,9 +158,9 @@ public final class VolumeMoveCommands {
   static Leaf discard() {
     return Leaf.of(
             "[OPTIONS] VOLUME|ID",
-            "Delete an old copy that a move or a restore has left, or a checkpoint by its id or"
-                + " name, before its time is over. The volume itself stays.")
-        .flags(Flag.string("node", "node", "Node that has the old copy"))
+            "Delete a checkpoint (by ID or name), or a copy retained after a move or"
+                + " restore, before it expires. The volume itself is not affected.")
+        .flags(Flag.string("node", "node", "Node that stores the retained copy"))
         .naming(VOLUMES)
         .examples("skein volume discard data", "skein volume discard --node w1 data")
         .calls(PATIENCE_SECONDS, ofNewDaemon(VolumeMoveCommands::discardCopy));
@@ -168,11 +169,12 @@ public final class VolumeMoveCommands {
   static Leaf recover() {
     return Leaf.of(
             "[OPTIONS] COPY|ID VOLUME",
-            "Make a new volume of an old copy, such as the discarded disk of a machine, on the node"
-                + " that has the copy. A checkpoint is named by its id or name, and stays.")
+            "Create a volume from a retained copy, such as a discarded VM disk, on the"
+                + " node that stores the copy. You can also give a checkpoint ID or name; the"
+                + " checkpoint is kept.")
         .flags(
-            Flag.string("node", "node", "Node that has the old copy"),
-            Flag.string("volume", "name", "Which of a checkpoint's volumes, if it has several"))
+            Flag.string("node", "node", "Node that stores the retained copy"),
+            Flag.string("volume", "name", "Volume to recover, if the checkpoint contains several"))
         .naming(VOLUMES)
         .examples("skein volume recover erp.1 erp")
         .calls(PATIENCE_SECONDS, ofNewDaemon(VolumeMoveCommands::recoverCopy));

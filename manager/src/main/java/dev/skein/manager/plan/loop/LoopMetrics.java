@@ -50,10 +50,10 @@ public final class LoopMetrics {
   /// Reports rounds and placements.
   public void report(Metrics metrics) {
     metrics.histogram(
-        "skein_planner_round_duration_seconds", "Time that the planners took for a round.", rounds);
+        "skein_planner_round_duration_seconds",
+        "Duration of a scheduling and orchestration pass.",
+        rounds);
     metrics.histogram(
-        "skein_placement_delay_seconds",
-        "Time from a task's creation until it had a node.",
-        placements);
+        "skein_placement_delay_seconds", "Time from task creation to node assignment.", placements);
   }
 }

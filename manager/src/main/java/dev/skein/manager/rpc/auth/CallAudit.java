@@ -97,7 +97,8 @@ public final class CallAudit {
 
   /// Reports the refusals, also those that the log leaves out.
   public void report(Metrics metrics) {
-    refusals.report(metrics, "skein_rpc_refusals_total", "Refused calls and joins of other nodes.");
+    refusals.report(
+        metrics, "skein_rpc_refusals_total", "Rejected RPCs and join requests from other nodes.");
   }
 
   /// A unary call; gRPC makes its steps one after the other.

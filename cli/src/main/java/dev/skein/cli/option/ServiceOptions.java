@@ -47,7 +47,7 @@ public final class ServiceOptions {
           row(SERVICE, "VolumeRoaming", SWITCH, "x-skein.volume_roaming", "Volume Roaming")
               .flag(
                   "volume-roaming",
-                  "Start a replica elsewhere with empty volumes when its node is unavailable"),
+                  "Let replicas start on any node, with empty volumes if their data is elsewhere"),
           row(SERVICE, "VolumeTogether", SWITCH, "x-skein.volume_together", "Volume Together"));
 
   public static final OptionGroup NETWORK_ROWS =

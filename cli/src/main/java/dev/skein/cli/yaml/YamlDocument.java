@@ -65,8 +65,6 @@ public final class YamlDocument {
         LoadSettings.builder()
             .setSchema(new CoreSchema())
             .setMaxAliasesForCollections(SIZE_MAX)
-            // The callers reject these keys, and name their line.
-            .setAllowNonScalarKeys(true)
             // With a smaller buffer, a long value takes quadratic time.
             .setBufferSize(text.length() + 2)
             .build();

@@ -233,7 +233,7 @@ public final class ImageCommands {
   }
 
   private static Leaf prune() {
-    return Leaf.of("[OPTIONS]", "Remove untagged images that no container or service uses.")
+    return Leaf.of("[OPTIONS]", "Remove untagged images that no container or service references.")
         .flags(
             Flag.bool("all", 'a', "Also remove unused tagged images"),
             Flag.bool("cluster", "Prune cluster images instead of images on this node"),

@@ -152,7 +152,7 @@ public final class VolumeCommands {
   private static Leaf rm() {
     return Leaf.of(
             "[OPTIONS] VOLUME [VOLUME...]",
-            "Remove volumes and their data, unless a container or service uses them.")
+            "Remove volumes and their data, unless a container or service references them.")
         .flags(Flag.bool("force", 'f', "Do not fail if a volume does not exist"))
         .flags(
             Flag.bool(
@@ -173,7 +173,7 @@ public final class VolumeCommands {
   }
 
   private static Leaf prune() {
-    return Leaf.of("[OPTIONS]", "Remove anonymous volumes that no container or service uses.")
+    return Leaf.of("[OPTIONS]", "Remove anonymous volumes that no container or service references.")
         .flags(
             Flag.bool("all", 'a', "Remove unused named volumes too"),
             Confirmation.FORCE,

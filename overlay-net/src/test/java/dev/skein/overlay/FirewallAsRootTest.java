@@ -50,7 +50,8 @@ final class FirewallAsRootTest {
         cp -a "$ufw/etc" "$own"
         cp "$ufw"/usr/share/ufw/iptables/*.rules "$ufw/usr/share/ufw/ufw.conf" "$own/etc/ufw"
         sed -i 's/^IPT_SYSCTL=.*/IPT_SYSCTL=/; s/^IPV6=.*/IPV6=no/' "$own/etc/default/ufw"
-        cp -a "$ufw/lib/ufw" "$ufw/usr/lib/python3" "$own/lib"
+        cp -a "$ufw"/usr/lib/. "$own/lib"
+        [ ! -d "$ufw/lib/ufw" ] || cp -a "$ufw/lib/ufw" "$own/lib"
       fi
       mount -t overlay none -o "lowerdir=$own/etc:/etc" /etc
       mount --bind "$own/etc/ufw" /etc/ufw

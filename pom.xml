@@ -61,7 +61,8 @@
     <cron-utils.version>9.2.1</cron-utils.version>
     <re2j.version>1.9</re2j.version>
     <slf4j.version>2.0.20</slf4j.version>
-    <snakeyaml.version>3.2</snakeyaml.version>
+    <!-- Version 3 reads some block scalars differently, which would change users' values. See BlockScalarTest. -->
+    <snakeyaml.version>2.10</snakeyaml.version>
     <tomlj.version>2.2.0</tomlj.version>
 
     <!-- Test libraries. -->
@@ -534,6 +535,11 @@
     <profile>
       <!-- The scripts' builds compile only what tools/forget-classes has deleted, instead of whole modules. -->
       <id>changed-classes</id>
+      <activation>
+        <property>
+          <name>skein.incremental</name>
+        </property>
+      </activation>
       <properties>
         <!-- Despite its name, false compiles only the sources that lack a current class. -->
         <maven.compiler.useIncrementalCompilation>false</maven.compiler.useIncrementalCompilation>
@@ -554,6 +560,49 @@
                 <inherited>false</inherited>
                 <configuration>
                   <executable>${project.basedir}/tools/forget-classes</executable>
+                </configuration>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <profile>
+      <!-- Maven cleans up after a deleted source only if it compiled that source itself, so it discards a script's build. -->
+      <id>after-script-build</id>
+      <activation>
+        <property>
+          <name>!skein.incremental</name>
+        </property>
+        <file>
+          <exists>${basedir}/target/sources</exists>
+        </file>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-clean-plugin</artifactId>
+            <executions>
+              <execution>
+                <id>discard-script-build</id>
+                <goals>
+                  <goal>clean</goal>
+                </goals>
+                <phase>initialize</phase>
+                <inherited>false</inherited>
+                <configuration>
+                  <excludeDefaultDirectories>true</excludeDefaultDirectories>
+                  <filesets>
+                    <fileset>
+                      <directory>${project.basedir}</directory>
+                      <includes>
+                        <include>*/target/*classes/**/*.class</include>
+                        <include>target/built*</include>
+                        <include>target/sources</include>
+                      </includes>
+                    </fileset>
+                  </filesets>
                 </configuration>
               </execution>
             </executions>

@@ -9,7 +9,7 @@ build_flags='-XX:+UseParallelGC -XX:ReservedCodeCacheSize=512m -XX:+IgnoreUnreco
 # A build ends before C2 has paid for itself.
 maven() {
   JAVA_HOME=$(dirname "$(dirname "$(readlink -f "${java:?}")")") \
-    MAVEN_OPTS="$build_flags -XX:TieredStopAtLevel=1 -Xms768m ${MAVEN_OPTS:-}" mvn --threads 2 -Pchanged-classes "$@"
+    MAVEN_OPTS="$build_flags -XX:TieredStopAtLevel=1 -Xms768m ${MAVEN_OPTS:-}" mvn --threads 2 -Dskein.incremental "$@"
 }
 
 # unchecked_maven ARGUMENT...: compiles the program without its tests and the format check.

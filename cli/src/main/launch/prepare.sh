@@ -10,11 +10,11 @@ target=$(cd "$1" && pwd)
 here=$(cd "$(dirname "$0")" && pwd)
 . "$here/find-jdk.sh"
 
-# Maven copies libraries, but never deletes a copy.
+# Maven copies libraries, but never deletes a copy. Its markers would keep it from unpacking a previous version again.
 if [ -f "$target/lib.classpath" ]; then
   listed=:$(cat "$target/lib.classpath"):
   for jar in "$target"/lib/*.jar; do
-    case $listed in *":lib/${jar##*/}:"*) ;; *) rm "$jar" ;; esac
+    case $listed in *":lib/${jar##*/}:"*) ;; *) rm -rf "$jar" "$target/dependency-maven-plugin-markers" ;; esac
   done
 fi
 . "$here/jvm-flags.sh"

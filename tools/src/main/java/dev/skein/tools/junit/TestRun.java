@@ -45,7 +45,9 @@ public final class TestRun {
     }
     // No fast test sees such a package, so it would be skipped on every machine.
     Predicate<String> maySkip =
-        reason -> !(arguments.contains("--fast") && reason.startsWith("needs the package"));
+        reason ->
+            !(arguments.contains("--fast")
+                && reason.matches("(?s).*(needs the package|install-packages).*"));
     if (arguments.contains("--release")) {
       System.setProperty("skein.release", "true");
       maySkip = listedIn(Path.of("../config/release-skips.txt"));

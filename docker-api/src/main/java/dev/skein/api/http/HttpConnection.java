@@ -49,6 +49,10 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
   /// Maximum queued parts of pipelined requests; reading pauses until they are processed.
   private static final int MAX_BACKLOG = 64;
 
+  /// Maximum unanswered requests before the codec closes the connection. Reading pauses much
+  /// earlier, but a single read of 64 KiB can hold about 4,000 requests.
+  static final int MAX_PIPELINED = 8_192;
+
   /// How long to keep reading and dropping a refused request: closing at once would reset the
   /// connection before the client reads the reason.
   private static final long LINGER_MS = 1_000;
@@ -100,6 +104,16 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
         receiveUpload(upload, content);
         return;
       }
+      // The codec rejects some of these as malformed, which would not name the cause.
+      if (part instanceof HttpRequest request && !isFramed(request.headers())) {
+        head = request;
+        refuse(
+            ctx,
+            HttpResponseStatus.NOT_IMPLEMENTED,
+            "unsupported transfer encoding, use chunked: "
+                + String.join(", ", request.headers().getAll(TRANSFER_ENCODING)));
+        return;
+      }
       if (part.decoderResult().isFailure()) {
         refuseMalformed(ctx, part.decoderResult().cause());
         return;
@@ -128,12 +142,6 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
           ctx,
           HttpResponseStatus.HTTP_VERSION_NOT_SUPPORTED,
           "only HTTP/1.1 is spoken here, not " + request.protocolVersion());
-    } else if (!isFramed(request.headers())) {
-      refuse(
-          ctx,
-          HttpResponseStatus.NOT_IMPLEMENTED,
-          "unsupported transfer encoding, use chunked: "
-              + String.join(", ", request.headers().getAll(TRANSFER_ENCODING)));
     } else if (request.headers().getAll(HOST).size() > 1) {
       refuse(ctx, HttpResponseStatus.BAD_REQUEST, "more than one Host header");
     } else if (HttpUtil.getContentLength(request, 0L) > server.limits().maxBodyBytes()
@@ -154,8 +162,8 @@ final class HttpConnection extends ChannelInboundHandlerAdapter {
     }
   }
 
-  /// Whether the end of the request's body is certain. The codec takes a body in another transfer
-  /// encoding for the next request, which would smuggle it past a proxy.
+  /// Whether the end of the request's body is certain. A proxy may frame another transfer encoding
+  /// differently, which would allow request smuggling.
   private static boolean isFramed(HttpHeaders headers) {
     var encodings = headers.getAll(TRANSFER_ENCODING);
     return encodings.isEmpty()

@@ -225,7 +225,8 @@ public final class HttpServer implements AutoCloseable {
         new HttpServerCodec(
             new HttpDecoderConfig()
                 .setMaxInitialLineLength(ApiLimits.MAX_REQUEST_LINE_BYTES)
-                .setMaxHeaderSize(ApiLimits.MAX_HEADER_BYTES)),
+                .setMaxHeaderSize(ApiLimits.MAX_HEADER_BYTES),
+            HttpConnection.MAX_PIPELINED),
         new HttpConnection(this, deadline));
   }
 

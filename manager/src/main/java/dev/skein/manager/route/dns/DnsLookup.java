@@ -22,6 +22,7 @@ import org.xbill.DNS.Record;
 import org.xbill.DNS.Resolver;
 import org.xbill.DNS.Section;
 import org.xbill.DNS.SimpleResolver;
+import org.xbill.DNS.TXTRecord;
 import org.xbill.DNS.Type;
 
 /// Asks the DNS about the records of challenges, without a cache. Names have no final dot.
@@ -79,7 +80,7 @@ record DnsLookup(AcmeConfig config) {
         try {
           var answer = server.send(query(name, Type.TXT));
           if (answer.getHeader().getFlag(Flags.AA)) {
-            var has = data(answer).contains('"' + value + '"');
+            var has = data(answer).contains(value);
             found.put("%s (%s)".formatted(host, address), has);
           }
         } catch (IOException unreachable) {
@@ -112,8 +113,15 @@ record DnsLookup(AcmeConfig config) {
   private static List<String> data(Message answer) {
     return answer.getSection(Section.ANSWER).stream()
         .filter(answer.getQuestion()::sameRRset)
-        .map(Record::rdataToString)
+        .map(DnsLookup::text)
         .toList();
+  }
+
+  /// The zone file form of a TXT value may or may not have quotes.
+  private static String text(Record record) {
+    return record instanceof TXTRecord txt
+        ? String.join("", txt.getStrings())
+        : record.rdataToString();
   }
 
   static SimpleResolver client(String address) {

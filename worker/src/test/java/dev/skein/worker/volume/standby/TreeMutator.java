@@ -210,11 +210,13 @@ final class TreeMutator implements AutoCloseable {
   }
 
   /// Entries for the owner, one more user, the group, the mask and all others.
-  private byte[] acl() {
+  private byte[] acl() throws IOException {
+    // In an unprivileged user namespace, the only valid id is our own.
+    var user = IS_ROOT ? 1234 : (int) Files.getAttribute(roots.getFirst(), "unix:uid");
     var acl = ByteBuffer.allocate(44).order(ByteOrder.LITTLE_ENDIAN).putInt(2);
     for (var tag : new int[] {0x01, 0x02, 0x04, 0x10, 0x20}) {
       acl.putShort((short) tag).putShort((short) (tag == 1 ? 7 : random.nextInt(8)));
-      acl.putInt(tag == 2 ? 1234 : -1);
+      acl.putInt(tag == 2 ? user : -1);
     }
     return acl.array();
   }

@@ -140,6 +140,8 @@ class PartListTest {
             "fresh-readme-13",
             "fresh-maven-12",
             "fresh-maven-13",
+            "fresh-package-12",
+            "fresh-package-13",
             "known-bugs",
             "simulated-months-0",
             "simulated-months-500",

@@ -85,10 +85,6 @@
           <dependenciesToScan>
             <dependency>dev.skein:skein-chaos:test-jar</dependency>
           </dependenciesToScan>
-          <excludes>
-            <!-- The other end-to-end tests belong to the full check. -->
-            <exclude>%regex[(?!.*/CoreStoryTest).*StoryTest.*]</exclude>
-          </excludes>
           <systemPropertyVariables>
             <skein.simulation.seeds>20</skein.simulation.seeds>
           </systemPropertyVariables>
@@ -98,6 +94,24 @@
             <!-- Stories run the packaged program. -->
             <id>default-test</id>
             <phase>integration-test</phase>
+            <configuration>
+              <excludes>
+                <exclude>**/*StoryTest.java</exclude>
+              </excludes>
+            </configuration>
+          </execution>
+          <execution>
+            <!-- The only end-to-end test among the fast tests. -->
+            <id>core-story</id>
+            <goals>
+              <goal>test</goal>
+            </goals>
+            <phase>integration-test</phase>
+            <configuration>
+              <includes>
+                <include>**/CoreStoryTest.java</include>
+              </includes>
+            </configuration>
           </execution>
         </executions>
       </plugin>

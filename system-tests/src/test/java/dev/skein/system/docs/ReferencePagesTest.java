@@ -105,13 +105,15 @@ class ReferencePagesTest {
     return rows;
   }
 
-  /// The program's Java files. The benchmarks are no part of the program.
+  /// The program's Java files. The benchmarks and build tools are not part of the program.
   private static List<Path> sources() throws IOException {
     var sources = new ArrayList<Path>();
     try (var modules = Files.list(Checkout.root())) {
       for (var module : modules.sorted().toList()) {
         var directory = module.resolve("src/main/java");
-        if (Files.isDirectory(directory) && !module.endsWith("bench")) {
+        if (Files.isDirectory(directory)
+            && !module.endsWith("bench")
+            && !module.endsWith("tools")) {
           sources.addAll(files(directory));
         }
       }

@@ -1,5 +1,7 @@
 package dev.skein.model.log;
 
+import static java.util.Objects.requireNonNull;
+
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
 import dev.skein.common.text.UserText;
@@ -75,7 +77,10 @@ public final class LogSearches {
     var beforeLast = 0;
     for (var each = CHARACTER.matcher(text); each.find(); ) {
       var number = each.group(1);
-      var high = number == null ? each.group(2).codePointAt(0) : Integer.parseInt(number, 16);
+      var high =
+          number == null
+              ? requireNonNull(each.group(2)).codePointAt(0)
+              : Integer.parseInt(number, 16);
       var low = afterBracket && last == '-' ? Math.min(beforeLast, high) : high;
       if (low <= UNFOLDABLE_MAX && high >= UNFOLDABLE_MIN) {
         return true;

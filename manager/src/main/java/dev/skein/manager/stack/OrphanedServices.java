@@ -12,6 +12,7 @@ import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StackRevision;
+import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.util.ArrayList;
@@ -137,12 +138,19 @@ final class OrphanedServices {
                     claim.getVolume().replaceFirst("^" + Pattern.quote(project), stack));
               })
           .findFirst()
-          .ifPresent(
-              claim ->
-                  warnings.add(
-                      "service %s: it does not get the data that %s has in the volume %s. If you have renamed the project, deploy it under its former name, or give the volume that name with \"name:\""
-                          .formatted(spec.getName(), claim.getService(), claim.getVolume())));
+          .ifPresent(claim -> warnings.add(dataNotShared(state, spec, claim)));
     }
     return warnings;
+  }
+
+  /// Advises sharing the volume only once its service is gone, because it would get two writers.
+  private static String dataNotShared(ClusterState state, ServiceSpec spec, VolumeClaim claim) {
+    var isInUse = state.serviceByName(claim.getService()) != null;
+    return "service %s: it does not get the data that %s has in the volume %s. That is correct for a separate environment. If you have renamed the project instead, deploy it under its previous name%s"
+        .formatted(
+            spec.getName(),
+            claim.getService(),
+            claim.getVolume(),
+            isInUse ? "" : ", or give the volume that name with \"name:\"");
   }
 }

@@ -270,16 +270,32 @@ class ProjectDataTest extends StackWorld {
     assertThat(nodes("pg")).containsExactly("a");
   }
 
+  private List<String> warningsOfTheFileAsStore() throws Rejection {
+    drop("shop_db");
+    mount("store_db", "store_data");
+    file.setName("store");
+    return dryRun().answer().getWarningsList();
+  }
+
   @Test
   void aRenamedProjectIsWarnedOf() throws Rejection {
     mount("shop_db", "shop_data");
     deployed();
-    drop("shop_db");
-    mount("store_db", "store_data");
-    file.setName("store");
-    assertThat(dryRun().answer().getWarningsList())
+    removeByHand("shop_db");
+    assertThat(warningsOfTheFileAsStore())
         .singleElement()
         .asString()
-        .contains("does not get the data that shop_db has in the volume shop_data");
+        .contains("does not get the data that shop_db has in the volume shop_data", "\"name:\"");
+  }
+
+  @Test
+  void aSecondEnvironmentIsNotAdvisedToMountTheVolumeOfTheFirst() throws Rejection {
+    mount("shop_db", "shop_data");
+    deployed();
+    assertThat(warningsOfTheFileAsStore())
+        .singleElement()
+        .asString()
+        .contains("does not get the data that shop_db has", "correct for a separate environment")
+        .doesNotContain("\"name:\"");
   }
 }

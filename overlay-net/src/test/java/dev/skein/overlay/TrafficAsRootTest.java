@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.overlay.AttachRequest.Mode;
+import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
@@ -297,6 +298,20 @@ final class TrafficAsRootTest {
     one.leave();
     assertThat(get(hosts.wire, two.address(), b.ports().getFirst().getPublishedPort()))
         .startsWith("b");
+  }
+
+  @Test
+  void nodesThatShareAKernelCanProbeTheFirewallAtTheSameTime() throws Exception {
+    var nodes = new ArrayList<Callable<List<Finding>>>();
+    for (var address : List.of("127.0.1.1", "127.0.1.2", "127.0.1.3")) {
+      nodes.add(hosts.node(hosts.wire, address, "").networks::probeFirewall);
+    }
+
+    try (var threads = Executors.newCachedThreadPool()) {
+      for (var probe : threads.invokeAll(nodes)) {
+        assertThat(probe.get()).isNotEmpty().allMatch(Finding::getPassed);
+      }
+    }
   }
 
   @Test

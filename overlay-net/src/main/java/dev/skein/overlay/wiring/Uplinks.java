@@ -108,11 +108,12 @@ public final class Uplinks {
   }
 
   /// A number that no link of the machine has. It follows from the task's id, so that a task rarely
-  /// inherits the tracked flows of an earlier one.
+  /// inherits the tracked flows of an earlier one. It also follows from the node, because nodes
+  /// that share a namespace attach the same id at the same time when `skein doctor` runs.
   ///
   /// @param taken this node's numbers, whose links may be missing just now
   int freeNumber(String taskId, Collection<Integer> taken) throws IOException {
-    var start = Integer.parseInt(IpArguments.digest(taskId), 0, 7, 16);
+    var start = Integer.parseInt(IpArguments.digest(node.tag() + taskId), 0, 7, 16);
     try (var host = new Netlink(node.host())) {
       for (var i = 0; i < COUNT; i++) {
         var number = FIRST + (start + i) % COUNT;

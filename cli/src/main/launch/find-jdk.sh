@@ -1,5 +1,6 @@
 # Sets java to the program of a JDK 25, or to nothing. Sourced by the launcher and by the build; it
 # starts no process but one for each candidate whose version its path does not tell.
+# A JRE counts only if jre_suffices is set.
 find_jdk() {
   registered=
   [ ! -x /usr/libexec/java_home ] || registered=$(/usr/libexec/java_home -v 25 2>/dev/null) || true
@@ -9,6 +10,7 @@ find_jdk() {
     /usr/local/opt/openjdk*/libexec/openjdk.jdk/Contents/Home /home/linuxbrew/.linuxbrew/opt/openjdk*/libexec; do
     java=$home/bin/java
     [ -n "$home" ] && [ -x "$java" ] && [ -f "$home/release" ] || continue
+    [ -n "${jre_suffices:-}" ] || [ -x "${java}c" ] || continue
     while IFS= read -r line; do
       case $line in JAVA_VERSION=\"25[.\"]*) return 0 ;; esac
     done <"$home/release"
@@ -16,7 +18,7 @@ find_jdk() {
   java=$(command -v java 2>/dev/null) || java=
   # A Mac's /usr/bin/java knows only the JDKs above. Without one it may open a dialog, and with JAVA_HOME=/usr it hangs.
   [ "$java" != /usr/bin/java ] || [ ! -x /usr/libexec/java_home ] || java=
-  if [ -n "$java" ]; then
+  if [ -n "$java" ] && { [ -n "${jre_suffices:-}" ] || [ -x "$(readlink -f "$java")c" ]; }; then
     case $("$java" -version 2>&1) in *\"25[.\"]*) return 0 ;; esac
   fi
   java=

@@ -47,6 +47,7 @@ class LauncherTest {
     Files.createDirectories(jdk.resolve("bin"));
     Files.writeString(jdk.resolve("release"), "JAVA_VERSION=\"25.0.3\"\n");
     script(jdk.resolve("bin/java"), "echo \"java $*\"");
+    script(jdk.resolve("bin/javac"), "true");
     Path target = Files.createDirectories(checkout.resolve("cli/target"));
     Files.createFile(
         Files.createDirectories(checkout.resolve("chaos-tests/target")).resolve("skein-chaos.jar"));
@@ -226,8 +227,8 @@ class LauncherTest {
     assertThat(checkout.resolve("cli/target/launch.sh")).doesNotExist();
   }
 
-  @Test
-  void withoutAJdkItSaysInOneLineWhatToInstall() throws Exception {
+  /// Hides this machine's JDKs, and returns a directory for the `PATH` whose Java is too old.
+  private Path toolsWithoutJdk() throws IOException {
     Path tools = Files.createDirectories(directory.resolve("bare"));
     script(tools.resolve("java"), "echo 'openjdk version \"17.0.1\"' >&2");
     for (String tool : List.of("sh", "find", "readlink", "mkdir", "cat")) {
@@ -239,6 +240,25 @@ class LauncherTest {
     Path finder = checkout.resolve("cli/src/main/launch/find-jdk.sh");
     Files.writeString(
         finder, Files.readString(finder).replace("/usr/lib/jvm/*25* /opt/*jdk*25*", ""));
+    return tools;
+  }
+
+  @Test
+  void aJreRunsTheProgramButDoesNotBuildIt() throws Exception {
+    Files.delete(jdk.resolve("bin/javac"));
+    var path = toolsWithoutJdk().toString();
+    var home = directory.toString();
+    var jre = Map.of("PATH", path, "HOME", home, "JAVA_HOME", "", "SKEIN_JAVA_HOME", jdk + "");
+    assertThat(run(checkout.resolve("skein"), jre, "version").output()).startsWith("java ");
+
+    Files.delete(checkout.resolve("cli/target/skein-cli.jar"));
+    assertThat(run(checkout.resolve("skein"), jre, "version").output())
+        .startsWith("skein: needs a JDK 25 and found none");
+  }
+
+  @Test
+  void withoutAJdkItSaysInOneLineWhatToInstall() throws Exception {
+    Path tools = toolsWithoutJdk();
     Files.delete(jdk.resolve("bin/java"));
     var bare =
         Map.of(

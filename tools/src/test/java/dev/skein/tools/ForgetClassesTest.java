@@ -71,6 +71,7 @@ class ForgetClassesTest {
   @Test
   void aPlainMavenBuildInBetweenOutdatesAll() throws Exception {
     var status = Files.createDirectory(top.resolve("m/target/maven-status"));
+    Files.createFile(top.resolve("m/target/classes/dev/skein/copy of a deleted resource"));
     assertThat(remaining()).isEmpty();
     assertThat(status).doesNotExist();
   }

@@ -246,9 +246,13 @@ class LauncherTest {
   @Test
   void aJreRunsTheProgramButDoesNotBuildIt() throws Exception {
     Files.delete(jdk.resolve("bin/javac"));
-    var path = toolsWithoutJdk().toString();
-    var home = directory.toString();
-    var jre = Map.of("PATH", path, "HOME", home, "JAVA_HOME", "", "SKEIN_JAVA_HOME", jdk + "");
+    var jre =
+        Map.of(
+            "PATH", toolsWithoutJdk().toString(),
+            "HOME", directory.toString(),
+            "JAVA_HOME", "",
+            "SKEIN_JAVA_HOME", jdk.toString(),
+            "SKEIN_NO_BUILD", "1");
     assertThat(run(checkout.resolve("skein"), jre, "version").output()).startsWith("java ");
 
     Files.delete(checkout.resolve("cli/target/skein-cli.jar"));

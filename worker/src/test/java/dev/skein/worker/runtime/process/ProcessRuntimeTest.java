@@ -129,8 +129,8 @@ class ProcessRuntimeTest {
           .filteredOn(line -> line.startsWith("SigIgn:"))
           .singleElement()
           .asString()
-          // Only the two that the C library keeps for itself.
-          .isIn("SigIgn:\t0000000000000000", "SigIgn:\t0000000180000000");
+          // The C library reserves signals 32 and 33; their state depends on the JVM's ancestors.
+          .matches("SigIgn:\t0000000[01][08]0000000");
     }
   }
 

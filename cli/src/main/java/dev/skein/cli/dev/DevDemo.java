@@ -97,6 +97,8 @@ record DevDemo(CommandContext context, DevCluster cluster) {
       var connection = (HttpURLConnection) URI.create(url).toURL().openConnection();
       connection.setConnectTimeout(CALL_TIMEOUT_MS);
       connection.setReadTimeout(CALL_TIMEOUT_MS);
+      // A reused connection would stay with its replica, and never show the new ones.
+      connection.setRequestProperty("Connection", "close");
       if (connection.getResponseCode() != HttpURLConnection.HTTP_OK) {
         return "HTTP status " + connection.getResponseCode();
       }

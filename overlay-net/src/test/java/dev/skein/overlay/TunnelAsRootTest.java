@@ -377,11 +377,6 @@ class TunnelAsRootTest {
     rightRouter.nft(
         "table ip narrow { chain forward { type filter hook forward priority 0; meta length > 1400"
             + " drop; }; }");
-    // Newer versions of wireguard-go batch datagrams (UDP GSO). Unlike a physical link, a veth
-    // would deliver a batch to the rule above as one long packet.
-    for (var end : List.of(manager, left, right)) {
-      end.place.host().ip(List.of("link set eth0 gso_max_segs 1"));
-    }
     echo(right.place.host(), 20_000);
     serveAtLastPort(right, left, manager);
     hosts.serve(manager.place.host(), "other");

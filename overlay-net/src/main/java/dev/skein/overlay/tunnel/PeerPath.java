@@ -14,7 +14,7 @@ final class PeerPath {
 
   /// WireGuard pads packets to multiples of 16 bytes.
   private static final int[] SIZES = {
-    1424, 1408, 1392, 1376, 1360, 1344, 1312, 1280, 1216, 1136, 1024, 576
+    576, 1024, 1136, 1216, 1280, 1312, 1344, 1360, 1376, 1392, 1408, 1424
   };
 
   /// Rounds without an answer of the present size, after which a smaller one counts.
@@ -104,11 +104,12 @@ final class PeerPath {
     }
   }
 
-  /// Begins a round, and returns the sizes of its probes.
+  /// Begins a round, and returns the sizes of its probes in ascending order. UDP offloading (GSO,
+  /// GRO) joins a datagram to a larger one before it, and a narrow hop would then drop both.
   IntStream beginRound(int ceiling, long now) {
     probing = true;
     dueAt = now + Tunnel.TICK.toNanos();
-    return IntStream.concat(IntStream.of(ceiling), IntStream.of(SIZES).filter(it -> it < ceiling));
+    return IntStream.concat(IntStream.of(SIZES).filter(it -> it < ceiling), IntStream.of(ceiling));
   }
 
   /// When the present round ends, or the next begins.

@@ -26,6 +26,11 @@ class PeerPathTest {
   }
 
   @Test
+  void probesAscendSoThatOffloadingNeverJoinsThem() {
+    assertThat(path.beginRound(1300, now)).isSorted().doesNotHaveDuplicates().endsWith(1280, 1300);
+  }
+
+  @Test
   void aSessionEndsOnlyWhenNeitherProbesNorTrafficArrive() {
     round(1500, true);
     for (var i = 0; i < 20; i++) {

@@ -141,6 +141,12 @@ public final class Pebble implements AutoCloseable {
     return count("set INVALID by completed challenge");
   }
 
+  /// Whether it suggests a renewal window (ARI), as newer versions do.
+  public boolean givesHints() throws IOException {
+    return run("curl -sSf --noproxy * --cacert", connectionRoot().toString(), url().toString())
+        .contains("renewalInfo");
+  }
+
   public String log() throws IOException {
     return server.log();
   }
@@ -187,7 +193,7 @@ public final class Pebble implements AutoCloseable {
     run("kill", signal, Long.toString(server.process().orElseThrow().pid()));
   }
 
-  private static void run(String words, String... arguments) throws IOException {
+  private static String run(String words, String... arguments) throws IOException {
     var command = new ArrayList<>(List.of(words.split(" ", -1)));
     command.addAll(List.of(arguments));
     var process = new ProcessBuilder(command).redirectErrorStream(true).start();
@@ -195,6 +201,7 @@ public final class Pebble implements AutoCloseable {
     if (process.onExit().join().exitValue() != 0) {
       throw new IOException(command + ": " + output);
     }
+    return output;
   }
 
   private void resolve() {

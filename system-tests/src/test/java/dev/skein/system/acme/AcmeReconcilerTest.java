@@ -144,12 +144,14 @@ class AcmeReconcilerTest {
     var chain = Pem.certificates(first.getChain());
     assertThat(chain.getFirst().getPublicKey()).isEqualTo(Pem.keyPair(first.getKey()).getPublic());
     chain.getLast().verify(Pem.certificates(root()).getFirst().getPublicKey());
+    // Pebble's window extends a day to each side of the default.
+    var margin = pebble.givesHints() ? 24L : 0L;
     assertThat(Duration.between(now(), Times.instant(first.getRenewAt())).toHours())
-        .isBetween(60 * 24 - 1L, 60 * 24L);
+        .isBetween(60 * 24 - 1 - margin, 60 * 24 + margin);
     assertThat(pebble.issued()).isOne();
 
     pebble.stop();
-    ahead = Duration.ofDays(61);
+    ahead = Duration.ofDays(62);
     configure(config -> config.setEmail(""));
     assertThat(problem(SHOP, "unreachable")).contains("cannot connect to " + pebble.url());
     pebble.start();

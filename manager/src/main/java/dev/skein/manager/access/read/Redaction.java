@@ -139,7 +139,7 @@ public final class Redaction {
           StackRevision message awaited
           StackServiceStatus message
           TaskStatus message err
-          UpdateStatus message
+          UpdateStatus message waiting
           Upgrade message regression
           VolumeJob message cause
           """);

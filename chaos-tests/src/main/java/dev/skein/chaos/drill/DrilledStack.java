@@ -8,9 +8,8 @@ import dev.skein.cli.compose.convert.ConvertedStack;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.common.text.UserText;
-import dev.skein.model.vm.Vms;
+import dev.skein.model.replica.ReplicaTraits;
 import dev.skein.proto.v1.ClusterVolume;
-import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
@@ -55,23 +54,13 @@ public record DrilledStack(String name, List<Service> services, Set<String> with
         withData(all));
   }
 
-  /// The names of those services that have a writable mount or are virtual machines.
+  /// The names of those services that have a writable data mount or are virtual machines.
   static Set<String> withData(List<Service> services) {
     return services.stream()
         .map(Service::getSpec)
-        .filter(DrilledStack::hasData)
+        .filter(spec -> ReplicaTraits.canLoseWrites(spec.getTaskTemplate()))
         .map(ServiceSpec::getName)
         .collect(Collectors.toSet());
-  }
-
-  private static boolean hasData(ServiceSpec spec) {
-    return Vms.isVm(spec.getTaskTemplate())
-        || spec.getTaskTemplate().getContainerSpec().getMountsList().stream()
-            .filter(mount -> !mount.getReadOnly())
-            .anyMatch(
-                mount ->
-                    mount.getType() != MountType.MOUNT_TYPE_TMPFS
-                        && mount.getType() != MountType.MOUNT_TYPE_IMAGE);
   }
 
   private static String stackOf(Service service) {

@@ -25,6 +25,7 @@ import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
 import dev.skein.manager.volume.plan.MoveTargets;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -239,9 +240,12 @@ record DrainDryRun(ViewContext context, Node node, boolean moveVolumes) {
           .build();
     }
     var remarks = new ArrayList<String>();
-    var volumes = VolumeLocator.volumesOf(service.getSpec().getTaskTemplate());
-    if (!volumes.isEmpty()) {
-      remarks.add("leaves its data behind in " + UserText.some(volumes, NAMES_MAX));
+    var traits = Replicas.traits(context.state, service, task);
+    if (traits.hasDataOnNode()) {
+      var volumes = VolumeLocator.volumesOf(service.getSpec().getTaskTemplate());
+      remarks.add(
+          "leaves its data behind"
+              + (volumes.isEmpty() ? "" : " in " + UserText.some(volumes, NAMES_MAX)));
     }
     if (JobRuns.isJob(service)) {
       remarks.add("begins its work again");

@@ -16,7 +16,6 @@ import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -38,11 +37,6 @@ public final class FixedAddresses {
     return Stream.of(config.getIpv4Address(), config.getIpv6Address(), config.getMacAddress())
         .filter(address -> !address.isEmpty())
         .toList();
-  }
-
-  /// Whether the tasks have a fixed address in any network.
-  public static boolean areIn(TaskSpec task) {
-    return task.getNetworksList().stream().anyMatch(config -> !of(config).isEmpty());
   }
 
   /// Returns the address with its prefix length, or null if no subnet can give it to a task.

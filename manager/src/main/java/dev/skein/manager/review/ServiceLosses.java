@@ -19,12 +19,12 @@ import dev.skein.model.network.AddressLists;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.replica.ReplicaTraits;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.DataMount;
 import dev.skein.proto.v1.Loss;
-import dev.skein.proto.v1.MountSpec;
-import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.PortConfig;
@@ -174,12 +174,13 @@ final class ServiceLosses {
 
   /// Replicas that already share a volume write to it at the same time anyway.
   private void secondWriters() {
-    var isShared = Defaults.isReplicated(was) && Defaults.replicas(was) > 1;
+    var next = DataMount.written(is.getTaskTemplate());
     var volumes = new ArrayList<String>();
-    written(is).stream()
-        .filter(written(was)::contains)
-        .filter(volume -> !isShared || volume.contains(".Task.Slot"))
-        .forEach(volume -> volumes.add("the volume " + volume));
+    ReplicaTraits.writtenAlone(was).stream()
+        .filter(mount -> next.stream().anyMatch(mount::isSameAs))
+        .map(mount -> "the " + mount.describe())
+        .distinct()
+        .forEach(volumes::add);
     if (MountWarnings.handsOnAnonymousData(after, service)) {
       volumes.add("an anonymous volume with data");
     }
@@ -193,14 +194,6 @@ final class ServiceLosses {
               name,
               volume));
     }
-  }
-
-  private static List<String> written(ServiceSpec spec) {
-    return spec.getTaskTemplate().getContainerSpec().getMountsList().stream()
-        .filter(mount -> mount.getType() == MountType.MOUNT_TYPE_VOLUME && !mount.getReadOnly())
-        .map(MountSpec::getSource)
-        .filter(source -> !source.isEmpty() && !source.matches(".*\\.Task\\.(ID|Name).*"))
-        .toList();
   }
 
   private void lackOfSuccessor(Task task) {

@@ -2,12 +2,11 @@ package dev.skein.worker.agent;
 
 import dev.skein.model.network.Lans;
 import dev.skein.model.network.Networks;
+import dev.skein.model.replica.ReplicaTraits;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.FileReference;
 import dev.skein.model.task.TaskStates;
-import dev.skein.model.vm.Vms;
 import dev.skein.overlay.table.NetworkTable;
-import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.RestartCondition;
@@ -77,27 +76,16 @@ public final class LeaderlessRestarts {
   /// Why the task has to wait for a leader; null if it does not.
   @Nullable String obstacle(WorkerTask task) {
     var spec = task.spec();
-    var container = spec.getContainerSpec();
-    if (task.assignment().getTask().hasJobIteration()) {
-      return "it belongs to a job";
+    var owned = ReplicaTraits.of(task.assignment()).whyNotStartWithoutLeader();
+    if (owned != null) {
+      return "it %s, and another task may have replaced it by now".formatted(owned);
     }
     if (Defaults.restartCondition(spec.getRestartPolicy())
         == RestartCondition.RESTART_CONDITION_NONE) {
       return "its restart condition is none";
     }
-    if (Vms.isVm(spec)) {
-      return "its machine may run on another node by now";
-    }
-    for (var mount : container.getMountsList()) {
-      if (mount.getType() == MountType.MOUNT_TYPE_VOLUME && !mount.getSource().isEmpty()) {
-        return "its volume %s may have another owner by now".formatted(mount.getSource());
-      }
-    }
     if (!FileReference.of(spec).isEmpty()) {
       return "it has secrets or configs, which a node does not keep on its disk";
-    }
-    if (container.hasNamespaceOwners()) {
-      return "it joins another task's namespaces";
     }
     for (var attachment : task.assignment().getTask().getAttachmentsList()) {
       var obstacle = obstacle(networks.get(attachment.getNetworkId()));

@@ -10,6 +10,7 @@ import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.plan.MoveTargets;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -194,7 +195,7 @@ final class PackingInput {
     if (task.getGenericResourcesCount() > 0) {
       return name + " has generic resources of this node";
     }
-    if (query.getKeepVolumes() && VolumeLocator.binds(state, service)) {
+    if (query.getKeepVolumes() && Replicas.traits(state, service).isPinned()) {
       return name + " has its volume data on this node";
     }
     return TaskStates.isRunning(task) && SlotHistory.of(state, Slot.of(task)).filling().size() == 1
@@ -248,8 +249,9 @@ final class PackingInput {
               .filter(task -> replicas.containsKey(task.getId()))
               .filter(
                   task ->
-                      VolumeLocator.binds(
-                          state, Objects.requireNonNull(state.service(task.getServiceId()))))
+                      Replicas.traits(
+                              state, Objects.requireNonNull(state.service(task.getServiceId())))
+                          .isPinned())
               .map(task -> replicas.remove(task.getId()))
               .sorted(Comparator.comparing(member -> member.name))
               .toList();

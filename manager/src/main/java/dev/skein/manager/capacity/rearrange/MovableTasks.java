@@ -1,6 +1,5 @@
 package dev.skein.manager.capacity.rearrange;
 
-import dev.skein.manager.network.FixedAddresses;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.NamespaceAffinity;
 import dev.skein.manager.service.state.DisruptionBudget;
@@ -9,10 +8,13 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.replica.ReplicaTraits;
+import dev.skein.model.replica.ReplicaTraits.MoveKind;
+import dev.skein.model.replica.ReplicaTraits.Trait;
 import dev.skein.model.service.Defaults;
-import dev.skein.model.service.SharedNamespaces;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
@@ -32,11 +34,8 @@ public final class MovableTasks {
   /// Whether the service's replicas may be moved at all. Tasks of global services belong to their
   /// nodes. For replicas with volumes, ask [VolumeBoundReplicas] too.
   static boolean isMovable(Service service) {
-    // A move starts its task first, so a fixed address would be needed twice.
     return ServiceStates.getsTasks(service)
-        && Defaults.isReplicated(service.getSpec())
-        && !FixedAddresses.areIn(service.getSpec().getTaskTemplate())
-        && SharedNamespaces.owners(service.getSpec()).isEmpty();
+        && ReplicaTraits.of(service.getSpec()).mayMove(MoveKind.WITH_VOLUMES);
   }
 
   /// Whether a task on another node may take over from this task now.
@@ -50,9 +49,19 @@ public final class MovableTasks {
     }
     var service = state.service(task.getServiceId());
     return service != null
-        && isMovable(service)
+        && ServiceStates.getsTasks(service)
+        && Replicas.traits(state, service, task).mayMove(MoveKind.WITH_VOLUMES)
         && !NamespaceAffinity.isJoined(state, service, task)
         && SlotHistory.of(state, Slot.of(task)).filling().size() == 1;
+  }
+
+  /// Whether the task [is movable][#isMovable(Task, ClusterState)], and its traits allow this kind
+  /// of move.
+  static boolean isMovable(Task task, ClusterState state, MoveKind kind) {
+    var service = state.service(task.getServiceId());
+    return service != null
+        && isMovable(task, state)
+        && Replicas.traits(state, service, task).mayMove(kind);
   }
 
   /// The number of wanted replicas that do not run.
@@ -79,7 +88,7 @@ public final class MovableTasks {
         .build();
   }
 
-  /// Says which VMs the moves restart, and why.
+  /// Says which VMs the moves restart, and which replicas stop first or leave their data behind.
   public static List<String> warnings(ClusterState state, List<Move> moves) {
     var warnings = new ArrayList<String>();
     for (var move : moves) {
@@ -92,16 +101,40 @@ public final class MovableTasks {
       if (task != null && why != null) {
         warnings.add(MigrationRules.warning(state, task, why));
       }
+      if (task != null && !move.getLive() && move.getVolumesCount() == 0) {
+        warnings.addAll(dataWarnings(state, task));
+      }
     }
     return warnings;
   }
 
-  /// Returns the task that starts on another node, and then takes over from this task.
+  private static List<String> dataWarnings(ClusterState state, Task task) {
+    var service = Objects.requireNonNull(state.service(task.getServiceId()));
+    var traits = Replicas.traits(state, service, task);
+    var name = name(state, service.getId(), task.getSlot());
+    var warnings = new ArrayList<String>();
+    if (traits.has(Trait.LOCAL_DATA)) {
+      warnings.add(
+          "%s %s, and moves without it".formatted(name, traits.describe(Trait.LOCAL_DATA)));
+    }
+    if (traits.mustStopFirst()) {
+      warnings.add(
+          "%s %s, so it stops before its new task starts"
+              .formatted(name, traits.describe(Trait.SOLE_WRITER)));
+    }
+    return warnings;
+  }
+
+  /// Returns the task that takes over from this task on another node. It starts at once, unless
+  /// this task must stop first. Then it is only prepared, and the restart planner does the rest.
   public static Task.Builder successor(
-      TaskFactory tasks, Service service, Task task, String toNodeId, Instant now) {
-    var successor =
-        tasks.create(
-            service, Slot.of(task), task.getSpecVersion(), TaskState.TASK_STATE_RUNNING, now);
+      ClusterState state, TaskFactory tasks, Task task, String toNodeId, Instant now) {
+    var service = Objects.requireNonNull(state.service(task.getServiceId()));
+    var desired =
+        Replicas.traits(state, service, task).mustStopFirst()
+            ? TaskState.TASK_STATE_READY
+            : TaskState.TASK_STATE_RUNNING;
+    var successor = tasks.create(service, Slot.of(task), task.getSpecVersion(), desired, now);
     return TaskFactory.withRestartsOf(task, successor)
         .setNodeId(toNodeId)
         .setMovedFrom(task.getId());

@@ -31,7 +31,8 @@ import org.jspecify.annotations.Nullable;
 /// starts a replacement on the other node first, whatever the service's update order is; the
 /// restart planner stops the old task once the new one runs. A move that has become pointless is
 /// skipped. A move that fails ends the rearrangement; its old task has kept running. A replica with
-/// volumes is moved by a job, which stops it first. A VM migrates if it can.
+/// volumes is moved by a job, which stops it first. A sole writer also stops first, once its
+/// replacement is prepared. A VM migrates if it can.
 ///
 /// If the cluster is configured so, a rebalance begins automatically when a node has joined or
 /// returned.
@@ -72,6 +73,26 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
     return new RecordedWait(Times.instant(node.getStatus().getSince()), SETTLED_AFTER).end(now);
   }
 
+  /// Returns why a move's new task will not run by the deadline, or null if it still may.
+  static @Nullable String whyHopeless(
+      ClusterState state, TrialPlacement board, Task successor, Instant deadline, Instant now) {
+    var status = successor.getStatus();
+    if (TaskStates.isTerminal(status.getState())) {
+      return status.getErr().isEmpty() ? "it ended early" : status.getErr();
+    }
+    if (SlotHistory.isLost(successor, state)) {
+      return "its node is down";
+    }
+    var node = state.node(successor.getNodeId());
+    var revisions = board.revisions(successor.getServiceId());
+    if (node != null && revisions != null && revisions.requirementsOf(successor).evicts(node)) {
+      return "its node is drained, or may not run it any more";
+    }
+    return now.isBefore(deadline)
+        ? null
+        : "it did not run within " + PATIENCE.toMinutes() + " minutes";
+  }
+
   private final class Round {
     private final ClusterState state;
     private final Instant now;
@@ -104,7 +125,7 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
         return;
       }
       var deadline = Times.instant(last.getCreatedAt()).plus(PATIENCE);
-      var why = whyHopeless(last, deadline);
+      var why = whyHopeless(state, board, last, deadline, now);
       if (why == null) {
         plan.wake(new DirtyKey.OfSlot(slot), deadline);
       } else {
@@ -115,24 +136,6 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
 
     private boolean isWell(Task task) {
       return TaskStates.isRunning(task) && !SlotHistory.isLost(task, state);
-    }
-
-    private @Nullable String whyHopeless(Task successor, Instant deadline) {
-      var status = successor.getStatus();
-      if (TaskStates.isTerminal(status.getState())) {
-        return status.getErr().isEmpty() ? "it ended early" : status.getErr();
-      }
-      if (SlotHistory.isLost(successor, state)) {
-        return "its node is down";
-      }
-      var node = state.node(successor.getNodeId());
-      var revisions = board.revisions(successor.getServiceId());
-      if (node != null && revisions != null && revisions.requirementsOf(successor).evicts(node)) {
-        return "its node is drained, or may not run it any more";
-      }
-      return now.isBefore(deadline)
-          ? null
-          : "it did not run within " + PATIENCE.toMinutes() + " minutes";
     }
 
     // ---- The rearrangement
@@ -186,7 +189,7 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
       }
       if (came) {
         var purpose = RearrangementPurpose.REARRANGEMENT_PURPOSE_REBALANCE;
-        var moves = RebalancePlan.of(state, false);
+        var moves = RebalancePlan.automatic(state);
         var begun =
             Rearrangements.begun(
                 ids.next(), purpose, moves, List.of(), AUTOMATIC_MOVES_AT_ONCE, true, now);

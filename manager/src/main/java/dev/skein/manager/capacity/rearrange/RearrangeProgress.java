@@ -12,13 +12,14 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.replica.ReplicaTraits.MoveKind;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Rearrangement;
 import dev.skein.proto.v1.RearrangementPurpose;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
@@ -105,14 +106,30 @@ final class RearrangeProgress {
         underWay.add(move.getTaskId());
       } else if (TaskStates.isRunning(last)) {
         arrived(last.getRunningSince());
+      } else {
+        return readStart(move, last);
       }
     } else if (last != null
         && last.getId().equals(move.getTaskId())
-        && MovableTasks.isMovable(last, state)
-        && !VolumeLocator.binds(
-            state, Objects.requireNonNull(state.service(last.getServiceId())))) {
+        && MovableTasks.isMovable(last, state, kind())) {
       toDo.add(move);
     }
+    return null;
+  }
+
+  private MoveKind kind() {
+    return rearrangement.getAutomatic() ? MoveKind.AUTOMATIC_REBALANCE : MoveKind.REQUESTED;
+  }
+
+  /// Follows a move whose old task was stopped before the new task runs.
+  private @Nullable String readStart(Move move, Task successor) {
+    var deadline = Times.instant(successor.getCreatedAt()).plus(RearrangePlanner.PATIENCE);
+    var why = RearrangePlanner.whyHopeless(state, board, successor, deadline, now);
+    if (why != null) {
+      return taskFailure(move, why);
+    }
+    underWay.add(move.getTaskId());
+    plan.wake(new DirtyKey.OfSlot(slot(move)), deadline);
     return null;
   }
 
@@ -259,7 +276,7 @@ final class RearrangeProgress {
       return "the node that it was to go to cannot take it now";
     }
     plan.create(
-        MovableTasks.successor(tasks, revisions.service(), task, move.getToNodeId(), now).build());
+        MovableTasks.successor(state, tasks, task, move.getToNodeId(), now).build());
     board.add(task, move.getToNodeId());
     underWay.add(task.getId());
     return null;

@@ -32,22 +32,31 @@ public final class RebalancePlan {
   private final List<Move> moves = new ArrayList<>();
   private final List<ServiceSpread> spreads = new ArrayList<>();
 
-  private RebalancePlan(ClusterState state, boolean moveVolumes) {
-    this.tied = new VolumeBoundReplicas(state, moveVolumes);
+  private RebalancePlan(ClusterState state, VolumeBoundReplicas tied) {
+    this.tied = tied;
     this.state = state;
     this.board = new TrialPlacement(state);
   }
 
   /// Plans the moves of one service.
   static List<Move> of(ClusterState state, Service service, boolean moveVolumes) {
-    var plan = new RebalancePlan(state, moveVolumes);
+    var plan = new RebalancePlan(state, new VolumeBoundReplicas(state, moveVolumes));
     plan.spread(service);
     return List.copyOf(plan.moves);
   }
 
   /// Plans the moves of all services.
   static List<Move> of(ClusterState state, boolean moveVolumes) {
-    var plan = new RebalancePlan(state, moveVolumes);
+    return ofAll(state, new VolumeBoundReplicas(state, moveVolumes));
+  }
+
+  /// Plans the moves of all services that Skein may make without a user's request.
+  static List<Move> automatic(ClusterState state) {
+    return ofAll(state, VolumeBoundReplicas.automatic(state));
+  }
+
+  private static List<Move> ofAll(ClusterState state, VolumeBoundReplicas tied) {
+    var plan = new RebalancePlan(state, tied);
     for (var service : state.services().values()) {
       plan.spread(service);
     }
@@ -57,7 +66,7 @@ public final class RebalancePlan {
 
   /// Plans only the moves that spread a service better.
   static List<Move> ofSpreads(ClusterState state) {
-    var plan = new RebalancePlan(state, false);
+    var plan = new RebalancePlan(state, VolumeBoundReplicas.automatic(state));
     state.services().values().forEach(plan::spread);
     return List.copyOf(plan.moves);
   }

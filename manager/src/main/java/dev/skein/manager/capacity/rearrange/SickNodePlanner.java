@@ -9,11 +9,14 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.TrialPlacement;
-import dev.skein.manager.service.replica.Replicas;
+import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.replica.ReplicaTraits.MoveKind;
+import dev.skein.model.replica.ReplicaTraits.Trait;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
@@ -27,8 +30,8 @@ import java.util.Optional;
 
 /// Moves replicas away from a node that can't serve or start them, if a healthy node can take them.
 ///
-/// A running replica moves start-first, like a move of a rearrangement, and a task that has not
-/// started is replaced at once. Replicas with volumes stay. Nothing moves while [most
+/// A running replica moves as in a rearrangement, and a task that has not started is replaced at
+/// once. Replicas stay if their traits forbid an evacuation. Nothing moves while [most
 /// nodes][SickNodes#areMost] are sick.
 public record SickNodePlanner(TaskFactory tasks) implements Planner {
   /// How long a cause lasts before running replicas leave.
@@ -69,7 +72,7 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
       var service = state.service(task.getServiceId());
       var isUnstarted = !task.getStatus().hasContainerStatus() && !TaskStates.isRunning(task);
       if (service == null
-          || !Replicas.areInterchangeable(state, service)
+          || !mayLeave(service, task, history)
           || !task.equals(history.filling().getLast())
           || !(isUnstarted || NodeConditions.failsReplicas(node))) {
         return;
@@ -88,8 +91,19 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
       } else {
         board.add(task, target.get().getId());
         plan.create(
-            MovableTasks.successor(tasks, service, task, target.get().getId(), now).build());
+            MovableTasks.successor(state, tasks, task, target.get().getId(), now).build());
       }
+    }
+
+    /// A replica that has never run on the node has no local data there yet.
+    private boolean mayLeave(Service service, Task task, SlotHistory history) {
+      var traits = Replicas.traits(state, service, task);
+      var hasRunHere =
+          history.tasks().stream()
+              .filter(each -> each.getNodeId().equals(task.getNodeId()))
+              .anyMatch(each -> each.hasRunningSince() || each.getStatus().hasContainerStatus());
+      return ServiceStates.getsTasks(service)
+          && (hasRunHere ? traits : traits.without(Trait.LOCAL_DATA)).mayMove(MoveKind.EVACUATION);
     }
 
     private Instant movesAt(Task task, Node node, SlotHistory history) {
@@ -108,7 +122,12 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
     private void replace(Service service, Task task) {
       plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       if (task.getMovedFrom().isEmpty()) {
-        var successor = tasks.successor(service, task, Slot.of(task), task.getDesiredState(), now);
+        // The task may be starting right now.
+        var desired =
+            Replicas.traits(state, service, task).mustStopFirst()
+                ? TaskState.TASK_STATE_READY
+                : task.getDesiredState();
+        var successor = tasks.successor(service, task, Slot.of(task), desired, now);
         if (task.hasStartAfter()) {
           successor.setStartAfter(task.getStartAfter());
         }

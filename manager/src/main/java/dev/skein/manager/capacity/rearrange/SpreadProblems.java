@@ -6,6 +6,9 @@ import dev.skein.manager.node.state.Autopilot;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.volume.state.Replicas;
+import dev.skein.model.replica.ReplicaTraits.MoveKind;
+import dev.skein.model.replica.ReplicaTraits.Trait;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Move;
@@ -77,9 +80,11 @@ public final class SpreadProblems {
     var cause =
         "All %d replicas of %s run on node %s, so that node's failure would stop the service."
             .formatted(Defaults.replicas(service.getSpec()), name, NodeNames.ofId(state, nodeId));
+    var traits = Replicas.traits(state, service);
     var repair =
         "Run \"skein service rebalance %s\".".formatted(name)
-            + (Autopilot.isOn(state)
+            + (traits.has(Trait.LOCAL_DATA) ? " The replicas move without their local data." : "")
+            + (Autopilot.isOn(state) || !traits.mayMove(MoveKind.AUTOMATIC_REBALANCE)
                 ? ""
                 : " After \"skein swarm update --autopilot\", the cluster does so by itself.");
     return Problems.degraded(ProblemType.PROBLEM_TYPE_SPREAD_LOST, "service", name, cause, repair)

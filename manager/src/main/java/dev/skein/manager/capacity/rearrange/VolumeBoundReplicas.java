@@ -3,8 +3,9 @@ package dev.skein.manager.capacity.rearrange;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.plan.MoveTargets;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeGroup;
-import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.replica.ReplicaTraits.MoveKind;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Node;
@@ -21,16 +22,25 @@ public final class VolumeBoundReplicas {
   private static final VolumeJobType MOVE = VolumeJobType.VOLUME_JOB_TYPE_MOVE;
 
   private final ClusterState state;
-  private final boolean isAllowed;
+  private final MoveKind kind;
   private final MoveTargets targets;
   private final Map<String, Boolean> live = new HashMap<>();
   private final Map<String, VolumeGroup> groups = new HashMap<>();
 
   /// @param isAllowed whether the user has asked to move volumes
   public VolumeBoundReplicas(ClusterState state, boolean isAllowed) {
+    this(state, isAllowed ? MoveKind.WITH_VOLUMES : MoveKind.REQUESTED);
+  }
+
+  private VolumeBoundReplicas(ClusterState state, MoveKind kind) {
     this.state = state;
-    this.isAllowed = isAllowed;
+    this.kind = kind;
     this.targets = new MoveTargets(state);
+  }
+
+  /// For a plan that no user has asked for.
+  static VolumeBoundReplicas automatic(ClusterState state) {
+    return new VolumeBoundReplicas(state, MoveKind.AUTOMATIC_REBALANCE);
   }
 
   private boolean isLive(Task task) {
@@ -41,27 +51,30 @@ public final class VolumeBoundReplicas {
   /// Returns the task's volume group, or null if the task is not tied to its node.
   private @Nullable VolumeGroup groupOf(Task task) {
     var service = state.service(task.getServiceId());
-    return service == null || !VolumeLocator.binds(state, service)
+    return service == null || !Replicas.traits(state, service).isPinned()
         ? null
         : groups.computeIfAbsent(task.getId(), _ -> VolumeGroup.of(state, task));
   }
 
-  /// Returns why the task's volumes keep it on its node, or null if they don't.
+  /// Returns why the task's traits or volumes keep it on its node, or null if they don't.
   public @Nullable String obstacle(Task task) {
     if (isLive(task)) {
       return null;
     }
     var name = MovableTasks.name(state, task.getServiceId(), task.getSlot());
-    if (!isAllowed) {
-      var service = state.service(task.getServiceId());
-      return service != null && VolumeLocator.binds(state, service)
-          ? name + " has its volume data on this node"
-          : null;
-    }
-    var group = groupOf(task);
+    var service = state.service(task.getServiceId());
     var node = state.node(task.getNodeId());
-    if (group == null || node == null) {
+    if (service == null || node == null) {
       return null;
+    }
+    var group = kind == MoveKind.WITH_VOLUMES ? groupOf(task) : null;
+    if (group == null) {
+      var traits = Replicas.traits(state, service, task);
+      if (traits.isPinned()) {
+        return name + " has its volume data on this node";
+      }
+      var why = traits.whyNotMove(kind);
+      return why == null ? null : name + " " + why;
     }
     if (group.tasks().stream().filter(TaskStates::wantsToRun).count() > 1) {
       return name + " shares its volumes with other replicas";

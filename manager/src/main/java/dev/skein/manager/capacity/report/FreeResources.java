@@ -3,7 +3,7 @@ package dev.skein.manager.capacity.report;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.HostPort;
 import dev.skein.manager.plan.schedule.NodeRequirements;
-import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
@@ -49,7 +49,7 @@ final class FreeResources {
   String take(Service service, List<Task> replicas, Resources wanted) {
     var spec = service.getSpec();
     var asked = NodeRequirements.of(service);
-    var isTied = VolumeLocator.binds(state, service) || !Defaults.isReplicated(spec);
+    var isTied = Replicas.traits(state, service).isPinned() || !Defaults.isReplicated(spec);
     // The service's other replicas may keep such a replica off all other nodes.
     var stays =
         isTied || asked.maxReplicasPerNode() > 0 || !HostPort.of(spec.getEndpointSpec()).isEmpty();

@@ -69,7 +69,7 @@ public final class ConditionProblems {
     var name = NodeNames.of(node);
     var cause = "Node %s is sick: %s.".formatted(name, NodeConditions.text(conditions));
     var repair =
-        "Run \"skein doctor\" and \"dmesg\" there. \"skein node update --availability drain %s\" moves its remaining replicas."
+        "Run \"skein doctor\" and \"dmesg\" there. \"skein node update --availability drain %s\" moves its remaining replicas, but not their local data; \"skein service explain\" says why a replica stays."
             .formatted(name);
     var problem =
         Problems.degraded(ProblemType.PROBLEM_TYPE_NODE_SICK, "node", name, cause, repair);

@@ -15,7 +15,10 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.state.GuestSilence;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.node.NodeConditions;
+import dev.skein.model.replica.ReplicaTraits.MoveKind;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Condition;
@@ -198,6 +201,7 @@ public final class ServiceExplanation {
         .limit(SLOTS_MAX)
         .forEach(guest -> answer.addSentences(guest.sentence()));
     addFormerData();
+    addThoseOnUnhealthyNodes();
     if (!ServicePorts.isAllocated(service)) {
       answer.addSentences("It waits for its published ports to be allocated.");
     }
@@ -262,6 +266,22 @@ public final class ServiceExplanation {
 
   private boolean isWell(Task task) {
     return SlotStatusText.isWell(task, state);
+  }
+
+  /// Says why replicas don't leave a node that running replicas normally leave.
+  private void addThoseOnUnhealthyNodes() {
+    var said = 0;
+    for (var task : state.tasksOfService(service.getId())) {
+      var node = state.node(task.getNodeId());
+      if (node != null && task.getSlot() > 0 && NodeConditions.failsReplicas(node) && isWell(task)) {
+        var why = Replicas.traits(state, service, task).whyNotMove(MoveKind.EVACUATION);
+        if (why != null && said++ < SLOTS_MAX) {
+          answer.addSentences(
+              "%s stays on the unhealthy node %s, because it %s."
+                  .formatted(sentences.name(task), NodeNames.of(node), why));
+        }
+      }
+    }
   }
 
   /// Says where a replica has left an anonymous volume with data, for example while it roamed.

@@ -7,9 +7,11 @@ import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.code.MessageCodes;
 import dev.skein.model.network.Lans;
+import dev.skein.model.replica.ReplicaTraits.Trait;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.HealthState;
@@ -142,6 +144,13 @@ record SlotStatusText(
     }
     if (SlotHistory.wasNeverAssigned(task)) {
       return "waits for a node" + because(task.getStatus());
+    }
+    var writer = Replicas.stoppingSoleWriter(state, service, SlotHistory.of(state, Slot.of(task)));
+    if (writer != null) {
+      return ("waits for the task before it to stop on node %s, or for that node to go down,"
+              + " because that task %s")
+          .formatted(
+              node(writer), Replicas.traits(state, service, writer).describe(Trait.SOLE_WRITER));
     }
     return "waits for the task before it to stop" + lastEnd(task);
   }

@@ -1,5 +1,7 @@
 package dev.skein.manager.service.replica;
 
+import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.HealthState;
@@ -38,6 +40,7 @@ public final class UnattendedReplicas {
         && TaskStates.isRunning(task)
         && (TaskStates.wantsToRun(task) || TaskStates.standsBy(task))
         && task.getStatus().getHealth().getStatus() != HealthState.HEALTH_STATE_UNHEALTHY
-        && Replicas.areInterchangeable(state, service);
+        && ServiceStates.getsTasks(service)
+        && Replicas.traits(state, service, task).mayOverlap();
   }
 }

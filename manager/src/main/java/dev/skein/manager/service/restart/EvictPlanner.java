@@ -15,8 +15,8 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.plan.VmDrainAction;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
@@ -163,7 +163,7 @@ public final class EvictPlanner implements Planner {
 
     private boolean awaitsItsVolumes(Task task, Node node, RequirementsCache service) {
       return VolumeJobs.keepsReplica(state, node, task, now)
-          && VolumeLocator.binds(state, service.service());
+          && Replicas.traits(state, service.service()).isPinned();
     }
 
     private boolean migrates(Task task, Node node) {

@@ -8,12 +8,12 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.RequirementsCache;
-import dev.skein.manager.service.replica.Replicas;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeConditions;
@@ -40,8 +40,8 @@ import java.util.List;
 /// report that the task has died, and is then stopped. It replaces the task only if that has to
 /// leave its node anyway.
 ///
-/// A replica that [owns something][Replicas#areInterchangeable] stands by only while its successor
-/// has no node. This planner runs before the scheduler, which would give the successor the node
+/// A replica that may not overlap with its successor stands by only while the successor has no
+/// node. This planner runs before the scheduler, which would give the successor the node
 /// that has returned.
 public final class LostTaskPlanner implements Planner {
   /// A successor has proven itself when it has run for this long. Without a health check, a task is
@@ -122,7 +122,8 @@ public final class LostTaskPlanner implements Planner {
       }
       var service = state.service(task.getServiceId());
       return service != null
-          && Replicas.areInterchangeable(state, service)
+          && ServiceStates.getsTasks(service)
+          && Replicas.traits(state, service, task).mayOverlap()
           && TaskStates.isRunning(task)
           // A stop-first update that began meanwhile would have stopped the task.
           && (isItsOwn || isMereCopy(task, successor) || UpdateStates.isStartFirst(service))

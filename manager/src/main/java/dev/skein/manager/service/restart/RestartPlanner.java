@@ -8,11 +8,13 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.RequirementsCache;
+import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
@@ -32,11 +34,15 @@ import org.jspecify.annotations.Nullable;
 
 /// Keeps each filled slot running. It replaces ended tasks by their restart policy and lost ones at
 /// once, starts a replacement when its time has come, and ends the older of two tasks once the
-/// newer one runs.
+/// newer one runs. In a stop-first move, it ends the older task once the newer one is prepared.
 public record RestartPlanner(TaskFactory tasks) implements Planner {
   /// How long a replacement waits, beyond the stop grace period, for its predecessor to stop. A
-  /// worker that can't kill a task must not keep the slot empty forever. SwarmKit's value.
+  /// worker that can't kill a task must not keep the slot empty forever. SwarmKit's value. The
+  /// replacement of a sole writer instead waits until that has stopped or its node is down.
   public static final Duration PREDECESSOR_WAIT_MAX = Duration.ofMinutes(1);
+
+  /// How often a stop-first move asks its service's disruption budget again.
+  private static final Duration BUDGET_RETRY = Duration.ofSeconds(1);
 
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
@@ -72,6 +78,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
     private final Instant now;
     private final Plan.Builder plan = Plan.builder();
     private final Map<String, RequirementsCache> services = new HashMap<>();
+    private final Map<String, DisruptionBudget> budgets = new HashMap<>();
     private final Set<Slot> jobPlaces = new HashSet<>();
 
     Round(ClusterState state, SlotHistories histories, Instant now) {
@@ -135,6 +142,27 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       } else if (SlotHistory.isLost(task, state)) {
         LostTaskPlanner.giveUp(state, task, successor, plan);
+      } else if (awaitsStopOf(successor, task)
+          && successor.getStatus().getState() == TaskState.TASK_STATE_READY
+          && !SlotHistory.isLost(successor, state)) {
+        stopForMove(task, service);
+      }
+    }
+
+    /// Whether the successor belongs to a stop-first move of the task.
+    private static boolean awaitsStopOf(Task successor, Task task) {
+      return successor.getDesiredState() == TaskState.TASK_STATE_READY
+          && successor.getMovedFrom().equals(task.getId());
+    }
+
+    private void stopForMove(Task task, RequirementsCache service) {
+      var budget =
+          budgets.computeIfAbsent(
+              task.getServiceId(), _ -> DisruptionBudget.of(state, service.service()));
+      if (budget.takeDown(Slot.of(task))) {
+        plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+      } else {
+        plan.wake(new DirtyKey.OfSlot(Slot.of(task)), now.plus(BUDGET_RETRY));
       }
     }
 
@@ -202,10 +230,16 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
 
     /// Starts a waiting task when its delay is over and its predecessors have stopped.
     private void start(Task task, Slot slot, SlotHistory history, RequirementsCache service) {
-      if (waits(task, slot, service)) {
+      if (waits(task, slot, service)
+          || history.filling().stream().anyMatch(other -> awaitsStopOf(task, other))) {
         return;
       }
       if (history.hasOneStoppingBeside(task, state)) {
+        if (Replicas.stoppingSoleWriter(state, service.service(), history) != null) {
+          // A change of the service or of its other replicas may end the wait too.
+          plan.wake(new DirtyKey.OfSlot(slot), now.plus(PREDECESSOR_WAIT_MAX));
+          return;
+        }
         var patience =
             Defaults.stopGracePeriod(service.of(task).getTask()).plus(PREDECESSOR_WAIT_MAX);
         var waitUntil = new RecordedWait(Times.instant(task.getCreatedAt()), patience).end(now);

@@ -11,7 +11,7 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.SharedNamespaces;
 import dev.skein.model.task.TaskStates;
@@ -98,9 +98,7 @@ public final class SharedNamespacePlanner implements Planner {
   private static void misplaced(ClusterState state, Task joiner, String name, Set<String> leaving) {
     var service = Objects.requireNonNull(state.service(joiner.getServiceId()));
     var owner = Stacks.sibling(state, service.getSpec(), name);
-    if (owner == null
-        || !Defaults.isReplicated(owner.getSpec())
-        || VolumeLocator.binds(state, owner)) {
+    if (owner == null || !Defaults.isReplicated(owner.getSpec())) {
       return;
     }
     var suitable = NamespaceAffinity.suitable(state, service, joiner.getSlot());
@@ -110,6 +108,7 @@ public final class SharedNamespacePlanner implements Planner {
           && !SlotHistory.wasNeverAssigned(task)
           && Times.compare(task.getCreatedAt(), joiner.getCreatedAt()) < 0
           && suitable.stream().noneMatch(node -> node.getId().equals(task.getNodeId()))
+          && !Replicas.traits(state, owner, task).hasDataOnNode()
           && suitable.stream().anyMatch(node -> own.refusalOf(node) == null)) {
         leaving.add(task.getId());
       }

@@ -3,12 +3,13 @@ package dev.skein.manager.service.update;
 import dev.skein.common.time.Times;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.RequirementsCache;
-import dev.skein.manager.service.replica.Replicas;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.node.NodeConditions;
+import dev.skein.model.replica.ReplicaTraits.MoveKind;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
@@ -222,7 +223,7 @@ final class RolloutProgress {
 
   private boolean isRetriedElsewhere(Task task) {
     var policy = service.of(task).getTask().getRestartPolicy();
-    return Replicas.areInterchangeable(state, service.service())
+    return Replicas.traits(state, service.service(), task).mayMove(MoveKind.EVACUATION)
         && Defaults.restartCondition(policy) != RestartCondition.RESTART_CONDITION_NONE;
   }
 

@@ -5,16 +5,17 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.replica.ReplicaTraits;
+import dev.skein.model.replica.ReplicaTraits.Trait;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.service.SharedNamespaces;
 import dev.skein.model.stack.SharedVolumes;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.volume.DataMount;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.DeviceMapping;
-import dev.skein.proto.v1.MountSpec;
-import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
@@ -93,14 +94,10 @@ final class ExaminedService {
 
   /// Whether a second replica would be as good as the first.
   boolean canBeDoubled() {
-    var hasFixedAddress =
-        task.getNetworksList().stream()
-            .anyMatch(
-                it -> !(it.getIpv4Address() + it.getIpv6Address() + it.getMacAddress()).isEmpty());
-    return writtenMounts().findAny().isEmpty()
+    return !ServiceStates.isMachine(service)
+        && !ReplicaTraits.of(spec).has(Trait.FIXED_ADDRESS)
+        && DataMount.written(task).isEmpty()
         && writtenVolumes().isEmpty()
-        && !ServiceStates.isMachine(service)
-        && !hasFixedAddress
         && paths().isEmpty()
         && devices().isEmpty()
         && SharedNamespaces.linked(spec, stack).isEmpty();
@@ -108,19 +105,15 @@ final class ExaminedService {
 
   /// The volumes on its nodes that it may write to, with the anonymous ones that hold data.
   List<String> writtenVolumes() {
-    var named = writtenMounts().filter(VolumeLocator.volumesOf(task)::contains);
+    var named =
+        DataMount.written(task).stream()
+            .filter(mount -> mount.storage() == DataMount.Storage.NODE_VOLUME)
+            .map(mount -> mount.spec().getSource());
     var anonymous =
         homes.entrySet().stream()
             .filter(home -> AnonymousVolumes.isName(home.getValue().claim().getVolume()))
             .map(home -> home.getValue().volume(state, home.getKey()));
     return Stream.concat(named, anonymous).distinct().sorted().toList();
-  }
-
-  private Stream<String> writtenMounts() {
-    return task.getContainerSpec().getMountsList().stream()
-        .filter(mount -> mount.getType() == MountType.MOUNT_TYPE_VOLUME && !mount.getReadOnly())
-        .map(MountSpec::getSource)
-        .filter(source -> !source.isEmpty());
   }
 
   /// The paths of its node that it binds, each with whether it may write to it. A roaming service

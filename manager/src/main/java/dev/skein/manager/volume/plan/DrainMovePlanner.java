@@ -10,9 +10,9 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.plan.VmDrainAction;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
@@ -268,7 +268,7 @@ public final class DrainMovePlanner implements Planner {
             group ->
                 group.claims().stream()
                     .map(claim -> state.serviceByName(claim.getService()))
-                    .anyMatch(service -> service != null && VolumeLocator.binds(state, service)))
+                    .anyMatch(service -> service != null && Replicas.traits(state, service).isPinned()))
         .sorted(
             Comparator.comparing(
                 group -> group.tasks().stream().noneMatch(SlotHistory::wasNeverAssigned)))

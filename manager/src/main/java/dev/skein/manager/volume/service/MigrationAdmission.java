@@ -23,7 +23,6 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.time.Instant;
 import java.util.List;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// A user's request to bring a running task to another node: live, or else cold if that is allowed.
@@ -88,9 +87,7 @@ record MigrationAdmission(
       throw Rejection.precondition(
           "node %s can't take %s: %s", NodeNames.of(target), name, refusal);
     }
-    var service = Objects.requireNonNull(state.service(task.getServiceId()));
-
     return ChangeSets.create(
-        MovableTasks.successor(tasks, service, task, target.getId(), now).setId(id).build());
+        MovableTasks.successor(state, tasks, task, target.getId(), now).setId(id).build());
   }
 }

@@ -6,10 +6,8 @@ import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
-import dev.skein.model.volume.Mounts;
+import dev.skein.model.volume.DataMount;
 import dev.skein.model.volume.NodePaths;
-import dev.skein.proto.v1.MountSpec;
-import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -21,15 +19,12 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
-import java.util.regex.Pattern;
 
 /// Finds the node to which a replica must return because its data is there. Pure.
 public final class VolumeLocator {
 
   /// The highest slot that gets a home.
   public static final int SLOT_MAX = 1_000;
-
-  private static final Pattern PER_TASK = Pattern.compile("\\{\\{[^}]*\\.Task\\.(ID|Name)");
 
   private VolumeLocator() {}
 
@@ -96,28 +91,18 @@ public final class VolumeLocator {
   /// Returns the volumes in which tasks keep data on their node for their successors. This excludes
   /// anonymous volumes, those named after one task, and those on a server or in memory.
   public static List<String> volumesOf(TaskSpec spec) {
-    return spec.getContainerSpec().getMountsList().stream()
-        .filter(VolumeLocator::isLocal)
-        .map(MountSpec::getSource)
+    return DataMount.of(spec).stream()
+        .filter(mount -> mount.storage() == DataMount.Storage.NODE_VOLUME)
+        .map(mount -> mount.spec().getSource())
         .distinct()
         .toList();
-  }
-
-  private static boolean isLocal(MountSpec mount) {
-    var options = mount.getVolumeOptions().getDriverConfig().getOptionsMap();
-    return mount.getType() == MountType.MOUNT_TYPE_VOLUME
-        && !mount.getSource().isEmpty()
-        && !PER_TASK.matcher(mount.getSource()).find()
-        && (options.isEmpty()
-            || Mounts.isBound(options)
-            || options.getOrDefault("device", "").startsWith("/dev/"));
   }
 
   /// The paths of their node to which the tasks of a project's service may write.
   public static List<String> pathsOf(ClusterState state, Service service, TaskSpec spec) {
     var paths = Stacks.isInProject(state, service) ? NodePaths.of(spec) : Map.<String, Boolean>of();
     return paths.keySet().stream()
-        .filter(path -> paths.getOrDefault(path, false) && !PER_TASK.matcher(path).find())
+        .filter(path -> paths.getOrDefault(path, false) && !DataMount.isPerTask(path))
         .toList();
   }
 
@@ -154,13 +139,6 @@ public final class VolumeLocator {
     return volumesOf(spec).contains(source)
         || (AnonymousVolumes.isName(source)
             && !AnonymousVolumes.isReplaced(source, spec.getContainerSpec().getMountsList()));
-  }
-
-  /// Whether the service's replicas stay where they have started.
-  public static boolean binds(ClusterState state, Service service) {
-    var spec = service.getSpec().getTaskTemplate();
-    return !service.getSpec().getVolumeRoaming()
-        && (!volumesOf(spec).isEmpty() || !of(state, service, spec, _ -> true).isEmpty());
   }
 
   /// The homes that a service's own claims give its replicas, by slot. A named volume counts first.

@@ -94,7 +94,7 @@ public final class VolumeReferences {
     state.tasksOfServiceOnNode(service.getId(), node.getId()).stream()
         .filter(
             task ->
-                VolumeLocator.binds(state, service)
+                Replicas.traits(state, service).isPinned()
                     && TaskStates.isLive(task)
                     && task.getSlot() > 0)
         .filter(task -> VolumeGroup.volumesOf(state, task, node.getId()).contains(volume))

@@ -220,8 +220,13 @@ final class LeaderlessRestartsTest {
         owner("volume db", it -> it.getSpecBuilder().getContainerSpecBuilder().addMounts(volume)),
         owner(
             "path /srv/db",
-            it -> it.getSpecBuilder().getContainerSpecBuilder().addMountsBuilder().setSource("/srv/db")),
-        owner("static IP", it -> it.getSpecBuilder().addNetworksBuilder().setIpv4Address("10.0.0.9")),
+            it ->
+                it.getSpecBuilder()
+                    .getContainerSpecBuilder()
+                    .addMountsBuilder()
+                    .setSource("/srv/db")),
+        owner(
+            "static IP", it -> it.getSpecBuilder().addNetworksBuilder().setIpv4Address("10.0.0.9")),
         owner("secrets", it -> it.getSpecBuilder().getContainerSpecBuilder().addSecretsBuilder()),
         owner("job", it -> it.getTaskBuilder().getJobIterationBuilder()),
         owner(

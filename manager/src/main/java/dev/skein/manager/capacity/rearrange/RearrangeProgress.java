@@ -275,8 +275,7 @@ final class RearrangeProgress {
     if (node == null || !board.mayTake(node, task)) {
       return "the node that it was to go to cannot take it now";
     }
-    plan.create(
-        MovableTasks.successor(state, tasks, task, move.getToNodeId(), now).build());
+    plan.create(MovableTasks.successor(state, tasks, task, move.getToNodeId(), now).build());
     board.add(task, move.getToNodeId());
     underWay.add(task.getId());
     return null;

@@ -90,8 +90,7 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
         replace(service, task);
       } else {
         board.add(task, target.get().getId());
-        plan.create(
-            MovableTasks.successor(state, tasks, task, target.get().getId(), now).build());
+        plan.create(MovableTasks.successor(state, tasks, task, target.get().getId(), now).build());
       }
     }
 

@@ -273,7 +273,10 @@ public final class ServiceExplanation {
     var said = 0;
     for (var task : state.tasksOfService(service.getId())) {
       var node = state.node(task.getNodeId());
-      if (node != null && task.getSlot() > 0 && NodeConditions.failsReplicas(node) && isWell(task)) {
+      if (node != null
+          && task.getSlot() > 0
+          && NodeConditions.failsReplicas(node)
+          && isWell(task)) {
         var why = Replicas.traits(state, service, task).whyNotMove(MoveKind.EVACUATION);
         if (why != null && said++ < SLOTS_MAX) {
           answer.addSentences(

@@ -268,7 +268,8 @@ public final class DrainMovePlanner implements Planner {
             group ->
                 group.claims().stream()
                     .map(claim -> state.serviceByName(claim.getService()))
-                    .anyMatch(service -> service != null && Replicas.traits(state, service).isPinned()))
+                    .anyMatch(
+                        service -> service != null && Replicas.traits(state, service).isPinned()))
         .sorted(
             Comparator.comparing(
                 group -> group.tasks().stream().noneMatch(SlotHistory::wasNeverAssigned)))

@@ -102,7 +102,8 @@ class SoleWriterTest {
     var hangs =
         NodeConditions.of(NodePart.NODE_PART_DISK, NodeAilment.NODE_AILMENT_HANGS, "it hangs");
     var checks = NodeChecks.newBuilder().addConditions(hangs);
-    return world.node("a", it -> it.setDescription(it.getDescription().toBuilder().setChecks(checks)));
+    return world.node(
+        "a", it -> it.setDescription(it.getDescription().toBuilder().setChecks(checks)));
   }
 
   private void passWhileStuck(Predicate<Task> stuck) {

@@ -1,7 +1,8 @@
-package dev.skein.model.replica;
+package dev.skein.manager.volume.state;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.model.replica.ReplicaTraits;
 import dev.skein.model.replica.ReplicaTraits.MoveKind;
 import dev.skein.model.replica.ReplicaTraits.Observed;
 import dev.skein.model.replica.ReplicaTraits.Trait;

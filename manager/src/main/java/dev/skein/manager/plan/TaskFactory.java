@@ -50,12 +50,15 @@ public final class TaskFactory {
     return withRestartsOf(task, create(service, slot, version, desired, now));
   }
 
-  /// Lets a successor go on with the counts of its predecessor's restarts.
+  /// Lets a successor continue its predecessor's counts of restarts and failures.
   public static Task.Builder withRestartsOf(Task task, Task.Builder successor) {
     if (task.hasRestartWindowStart()) {
       successor.setRestartWindowStart(task.getRestartWindowStart());
     }
-    return successor.setRestarts(task.getRestarts()).setRestartStreak(task.getRestartStreak());
+    return successor
+        .setRestarts(task.getRestarts())
+        .setRestartStreak(task.getRestartStreak())
+        .addAllFailures(task.getFailuresList());
   }
 
   /// A status that the managers give a task.

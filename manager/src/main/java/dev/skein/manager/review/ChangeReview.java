@@ -18,6 +18,7 @@ public final class ChangeReview {
     var changed = ChangedService.between(before, after);
     var losses = new ArrayList<>(RouteLosses.of(before, after, changed));
     changed.forEach(service -> losses.addAll(ServiceLosses.of(after, service)));
+    losses.addAll(SuccessorLosses.of(after, changed));
     losses.addAll(SecretLosses.of(before, after, changed));
     var services = changed.stream().map(ChangedService::is).toList();
     Stream.concat(

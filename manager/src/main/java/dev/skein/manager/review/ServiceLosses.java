@@ -2,36 +2,26 @@ package dev.skein.manager.review;
 
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_BACKUP;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_EDIT;
-import static dev.skein.proto.v1.LossType.LOSS_TYPE_NO_SUCCESSOR;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_PUBLIC_PORT;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_SECOND_WRITER;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_STANDBY;
 
-import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.admission.MountWarnings;
-import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.network.AddressLists;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
-import dev.skein.model.node.NodeStates;
 import dev.skein.model.replica.ReplicaTraits;
-import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.DataMount;
 import dev.skein.proto.v1.Loss;
-import dev.skein.proto.v1.Node;
-import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
-import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.util.ArrayList;
@@ -159,16 +149,11 @@ final class ServiceLosses {
   }
 
   private void replacement() {
-    var tasks = after.tasksOfService(service.getId()).stream().filter(TaskStates::isLive).toList();
-    if (tasks.isEmpty() || Mode.of(is).isJob() || !TaskChangeRules.isNewRevision(was, is)) {
-      return;
-    }
-    var config =
-        UpdateStates.isRollingBack(service) ? is.getRollbackConfig() : is.getUpdateConfig();
-    if (Defaults.updateOrder(config) == UpdateOrder.UPDATE_ORDER_START_FIRST) {
+    if (UpdateStates.isStartFirst(service)
+        && !Mode.of(is).isJob()
+        && TaskChangeRules.isNewRevision(was, is)
+        && after.tasksOfService(service.getId()).stream().anyMatch(TaskStates::isLive)) {
       secondWriters();
-    } else if (Defaults.isReplicated(is)) {
-      tasks.forEach(this::lackOfSuccessor);
     }
   }
 
@@ -194,36 +179,5 @@ final class ServiceLosses {
               name,
               volume));
     }
-  }
-
-  private void lackOfSuccessor(Task task) {
-    var node = after.node(task.getNodeId());
-    if (node == null
-        || node.getSpec().getAvailability() != NodeAvailability.NODE_AVAILABILITY_PAUSE) {
-      return;
-    }
-    var asked = NodeRequirements.of(service);
-    var homes = VolumeLocator.of(after, service, asked.task(), asked::constraintsHold);
-    if (homes.containsKey(task.getSlot())
-        || after.nodes().values().stream()
-            .filter(asked::constraintsHold)
-            .noneMatch(this::takesTasks)) {
-      losses.add(
-          Losses.of(
-              LOSS_TYPE_NO_SUCCESSOR,
-              name,
-              "the update stops %1$s.%2$d, whose successor can't start while node %3$s is paused:"
-                  + " first run \"skein node update --availability active %3$s\"",
-              name,
-              task.getSlot(),
-              NodeNames.of(node)));
-    }
-  }
-
-  private boolean takesTasks(Node node) {
-    var availability = node.getSpec().getAvailability();
-    return !NodeStates.isDown(node)
-        && availability != NodeAvailability.NODE_AVAILABILITY_PAUSE
-        && availability != NodeAvailability.NODE_AVAILABILITY_DRAIN;
   }
 }

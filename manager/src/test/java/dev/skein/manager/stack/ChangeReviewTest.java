@@ -141,7 +141,7 @@ class ChangeReviewTest extends ReviewedStack {
     assertThat(lossesOf("db", ChangeReviewTest::newVariable))
         .singleElement()
         .asString()
-        .contains("stops db.1", "node a is paused");
+        .contains("replace db.1", "node a is paused");
   }
 
   @Test
@@ -160,7 +160,7 @@ class ChangeReviewTest extends ReviewedStack {
     assertThat(lossesOf("db", ChangeReviewTest::newVariable))
         .singleElement()
         .asString()
-        .contains("stops db.1");
+        .contains("replace db.1");
   }
 
   @ParameterizedTest

@@ -60,6 +60,7 @@ final class ServiceInspectCommand {
     sheet.innerIf("Started", Json.text(service, "UpdateStatus.StartedAt"));
     sheet.innerIf("Completed", Json.text(service, "UpdateStatus.CompletedAt"));
     sheet.innerIf("Message", Json.text(service, "UpdateStatus.Message"));
+    sheet.innerIf("Waiting", Json.text(service, "UpdateStatus.Waiting"));
     PlacementOptions.ROWS.show("Placement", spec, sheet);
     if (!SpecPart.UPDATE.in(spec).isEmpty()) {
       ReplacementOptions.UPDATE_ROWS.show("UpdateConfig", spec, sheet);

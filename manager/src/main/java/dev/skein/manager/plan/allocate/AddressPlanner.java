@@ -10,6 +10,8 @@ import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.network.Networks;
+import dev.skein.model.replica.ReplicaTraits;
+import dev.skein.model.replica.ReplicaTraits.Trait;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Endpoint;
 import dev.skein.proto.v1.EndpointMode;
@@ -34,6 +36,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
 /// Gives services their virtual IPs, and tasks and one-off containers their addresses. A task in an
 /// overlay network stays NEW until it has them; the first one that waits says why. Also finishes
@@ -74,6 +77,28 @@ public final class AddressPlanner implements Planner {
       }
     }
     return round.plan.build();
+  }
+
+  /// Returns why a slot's next task would get no address in a network that the slot's tasks are not
+  /// in, or null if it would. Fixed addresses are left to admission, which knows their owners.
+  public static @Nullable String lackInNewNetworks(
+      ClusterState state, Service service, Task successor) {
+    var spec = SpecRevisions.template(service, successor.getSpecVersion());
+    var networkIds = new ArrayList<>(Networks.overlays(spec));
+    for (var old : Slot.of(successor).tasks(state)) {
+      if (!TaskStates.isTerminal(old.getStatus().getState())) {
+        old.getAttachmentsList().forEach(each -> networkIds.remove(each.getNetworkId()));
+      }
+    }
+    if (networkIds.isEmpty() || ReplicaTraits.of(service.getSpec()).has(Trait.FIXED_ADDRESS)) {
+      return null;
+    }
+    try {
+      var _ = new AddressAllocator(state, new HashMap<>()).take(networkIds, spec);
+      return null;
+    } catch (AddressAllocator.Unavailable unavailable) {
+      return unavailable.reason();
+    }
   }
 
   private Set<String> toLookAt(ClusterState state, DirtyKeys dirty) {

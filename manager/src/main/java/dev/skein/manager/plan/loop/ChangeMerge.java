@@ -113,6 +113,8 @@ final class ChangeMerge {
     }
     // A global service's task has its node before it gets generic resources there.
     if (!before.getNodeId().equals(after.getNodeId())
+        || !before.getHeldNodeId().equals(after.getHeldNodeId())
+        || before.getWasPending() != after.getWasPending()
         || !before.getStartAfter().equals(after.getStartAfter())
         || !before.getStandbyFor().equals(after.getStandbyFor())
         || TaskStates.isBefore(after.getDesiredState(), before.getDesiredState())

@@ -69,7 +69,6 @@ public final class Planners {
         new FloatingPlanner(),
         new FloatingJobPlanner(),
         new PortPlanner(),
-        new AddressPlanner(),
         new StopStartPlanner(),
         new CronJobPlanner(),
         new ReconcilePlanner(tasks),
@@ -81,6 +80,8 @@ public final class Planners {
         new UpdatePlanner(tasks),
         new SickNodePlanner(tasks),
         new SharedNamespacePlanner(tasks),
+        // New tasks get their addresses in the same round, so that all compete for nodes together.
+        new AddressPlanner(),
         new SchedulePlanner(),
         new VolumeBackupPlanner(ids),
         new ReapPlanner(),

@@ -2,6 +2,8 @@ package dev.skein.manager.plan.schedule;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.plan.DirtyKeys;
+import dev.skein.manager.service.state.HeldCapacity;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.task.TaskStates;
@@ -43,19 +45,25 @@ final class ClusterOccupancy {
   private final Map<String, Task> planned = new HashMap<>();
   // The migrating VMs, as they are accounted on their target nodes.
   private List<Task> arriving = List.of();
+  // The unassigned tasks for which capacity is held, by the ids of the node and of the task.
+  private final Map<String, SortedMap<String, Task>> holders = new HashMap<>();
   private boolean roomMade;
+  // Whether a task has been placed on another node than the one that held capacity for it.
+  private boolean holdAbandoned;
 
   /// Updates the occupancy to another state.
   ///
   /// @param dirty contains every task that differs between the last state and this one
   void moveTo(ClusterState next, DirtyKeys dirty) {
-    roomMade = dirty.everything();
+    roomMade = dirty.everything() || holdAbandoned;
+    holdAbandoned = false;
     if (dirty.everything()) {
       state = ClusterState.empty();
       nodes.clear();
       copies.clear();
       planned.clear();
       waiting.clear();
+      holders.clear();
       requirements.clear();
       arriving = List.of();
     }
@@ -126,6 +134,43 @@ final class ClusterOccupancy {
     Migrations.arrivingOn(at, nodeId).forEach(task -> account(task, at, 1));
   }
 
+  /// Adds the holds of the tasks without a node to the nodes that were [loaded][#load].
+  void loadHolds(ClusterState at) {
+    if (at.taskCountWithoutNode() > 0) {
+      at.tasks().values().stream().filter(HeldCapacity::isHeldFor).forEach(task -> hold(task, 1));
+    }
+  }
+
+  /// Adds a task of the state or, with -1, takes it away.
+  void account(Task task, int sign) {
+    account(task, state, sign);
+  }
+
+  /// Whether the task was placed since the last change of state.
+  boolean isPlanned(Task task) {
+    return planned.containsKey(task.getId());
+  }
+
+  /// Ends the hold of a task that is placed on a node.
+  void release(Task task, String placedOn) {
+    if (HeldCapacity.isHeldFor(task)) {
+      hold(task, -1);
+      holdAbandoned |= !task.getHeldNodeId().equals(placedOn);
+    }
+  }
+
+  private void hold(Task task, int sign) {
+    var ofNode = holders.computeIfAbsent(task.getHeldNodeId(), _ -> new TreeMap<>());
+    if (sign > 0) {
+      ofNode.put(task.getId(), task);
+    } else {
+      ofNode.remove(task.getId());
+    }
+    if (ofNode.isEmpty()) {
+      holders.remove(task.getHeldNodeId());
+    }
+  }
+
   /// Whether the last change of state may have freed room on a node.
   boolean roomMade() {
     return roomMade;
@@ -165,8 +210,49 @@ final class ClusterOccupancy {
 
   /// Returns why the node has no room for one more task of the group, or null if it has room.
   @Nullable NodeFilter refusalOf(Node node, NodeReservations.Group group, NodeRequirements asked) {
-    return of(node.getId())
-        .refusalOf(node, group, asked, copiesOn(node.getId(), group.serviceId()));
+    return refusalOf(node, group, asked, "");
+  }
+
+  /// Returns why the node has no room for this task, which may use the capacity held for it.
+  @Nullable NodeFilter refusalOf(Node node, Task task, NodeRequirements asked) {
+    return refusalOf(node, group(task), asked, task.getId());
+  }
+
+  private @Nullable NodeFilter refusalOf(
+      Node node, NodeReservations.Group group, NodeRequirements asked, String taskId) {
+    var use = of(node.getId());
+    var refusal = use.refusalOf(node, group, asked, copiesOn(node.getId(), group.serviceId()));
+    var ofNode = refusal == null ? holders.get(node.getId()) : null;
+    if (ofNode == null || !(asked.needsRoom() || use.isFull(node, ofNode.size()))) {
+      return refusal;
+    }
+    var others = ofNode.values().stream().filter(each -> !each.getId().equals(taskId)).toList();
+    return fitsBeside(others, node, group.serviceId(), asked) ? null : NodeFilter.HELD;
+  }
+
+  /// Whether one more task fits once these successors have taken their predecessors' places.
+  private boolean fitsBeside(
+      List<Task> successors, Node node, String serviceId, NodeRequirements asked) {
+    var siblings = successors.stream().filter(it -> it.getServiceId().equals(serviceId)).count();
+    var max = asked.maxReplicasPerNode();
+    if (max > 0 && copiesOn(node.getId(), serviceId) + siblings >= max) {
+      return false;
+    }
+    var use = of(node.getId());
+    var stopping =
+        successors.stream()
+            .flatMap(successor -> Slot.of(successor).tasks(state).stream())
+            .filter(old -> old.getNodeId().equals(node.getId()) && isStopping(old))
+            .distinct()
+            .toList();
+    stopping.forEach(
+        old -> use.reserve(requirementsOf(old, state), old.getGenericResourcesList(), -1));
+    var fits =
+        use.hasRoomBeside(
+            node, asked, successors.stream().map(each -> requirementsOf(each, state)).toList());
+    stopping.forEach(
+        old -> use.reserve(requirementsOf(old, state), old.getGenericResourcesList(), 1));
+    return fits;
   }
 
   /// Reserves room for a task on a node, as if it were assigned; [#giveBack] undoes that.
@@ -212,6 +298,11 @@ final class ClusterOccupancy {
     return reserves(task) && TaskStates.wantsToRun(task);
   }
 
+  /// Whether the task is about to give back its reservation.
+  static boolean isStopping(Task task) {
+    return reserves(task) && !TaskStates.wantsToRun(task);
+  }
+
   private static boolean isStarting(Task task) {
     return counts(task) && !runs(task);
   }
@@ -227,12 +318,16 @@ final class ClusterOccupancy {
   private static boolean gaveBack(Task before, @Nullable Task after) {
     var reservation = reserves(before) && (after == null || !reserves(after));
     var copy = counts(before) && (after == null || !counts(after));
-    return reservation || copy;
+    var hold = HeldCapacity.isHeldFor(before) && (after == null || !HeldCapacity.isHeldFor(after));
+    return reservation || copy || hold;
   }
 
   private void account(Task task, ClusterState at, int sign) {
     if (isWaiting(task)) {
       account(group(task), task, sign);
+    }
+    if (HeldCapacity.isHeldFor(task)) {
+      hold(task, sign);
     }
     if (task.getNodeId().isEmpty()) {
       return;

@@ -19,6 +19,8 @@ public enum NodeFilter {
   RESERVED_PORT("host-mode port reserved for another program"),
   HOST_PORT("host-mode port already in use"),
   MAX_REPLICAS("max replicas per node limit exceeded"),
+  HELD("capacity held for the replacement of another task"),
+  UNHEALTHY("tasks can't start"),
   STARTING("still starting other tasks of the service");
 
   private final String text;

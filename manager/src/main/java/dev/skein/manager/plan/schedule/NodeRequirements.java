@@ -193,6 +193,15 @@ public record NodeRequirements(
     return platformFits(node) ? null : NodeFilter.PLATFORM;
   }
 
+  /// Whether such a task competes with other tasks for a node's resources, ports or replica limit.
+  public boolean needsRoom() {
+    return reservations.getNanoCpus() > 0
+        || reservations.getMemoryBytes() > 0
+        || reservations.getGenericResourcesCount() > 0
+        || !hostPorts.isEmpty()
+        || maxReplicasPerNode > 0;
+  }
+
   /// Whether the node has the generic resources of one task, whatever its tasks hold now.
   public boolean hasGenericResources(Node node) {
     return new GenericResourceUse().shortOf(node.getDescription().getResources(), reservations)

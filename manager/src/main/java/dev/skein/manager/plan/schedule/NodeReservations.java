@@ -6,6 +6,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Resources;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -123,7 +124,7 @@ final class NodeReservations {
   String shortage(Node node, NodeRequirements requirements) {
     var capacity = node.getDescription().getResources();
     var wanted = requirements.reservations();
-    if (isFull(node)) {
+    if (isFull(node, 0)) {
       return "it has %d tasks, as many as it can run".formatted(taskCount);
     }
     if (!fits(nanoCpus, wanted.getNanoCpus(), capacity.getNanoCpus())) {
@@ -152,7 +153,7 @@ final class NodeReservations {
   /// @param copies the service's tasks on the node
   @Nullable NodeFilter refusalOf(
       Node node, Group group, NodeRequirements requirements, int copies) {
-    if (isFull(node)
+    if (isFull(node, 0)
         || !hasRoom(node.getDescription().getResources(), requirements.reservations())) {
       return NodeFilter.RESOURCES;
     }
@@ -168,10 +169,29 @@ final class NodeReservations {
     return isStarting(group) ? NodeFilter.STARTING : null;
   }
 
+  /// Whether the node would have room for one more task if it also had the others.
+  boolean hasRoomBeside(Node node, NodeRequirements asked, List<NodeRequirements> others) {
+    var claims = new ArrayList<List<GenericResource>>();
+    for (var other : others) {
+      claims.add(claim(node, other));
+      reserve(other, claims.getLast(), 1);
+    }
+    var fits =
+        !isFull(node, others.size())
+            && hasRoom(node.getDescription().getResources(), asked.reservations())
+            && asked.hostPorts().stream().noneMatch(hostPorts::containsKey);
+    for (var i = 0; i < others.size(); i++) {
+      reserve(others.get(i), claims.get(i), -1);
+    }
+    return fits;
+  }
+
   /// Whether the node has as many tasks as its machine can run, whatever they reserve.
-  private boolean isFull(Node node) {
+  ///
+  /// @param coming further tasks to count
+  boolean isFull(Node node, int coming) {
     var max = node.getDescription().getMaxTasks();
-    return max > 0 && taskCount >= max;
+    return max > 0 && taskCount + coming >= max;
   }
 
   private boolean hasRoom(Resources capacity, Resources wanted) {

@@ -60,7 +60,7 @@ public final class PlacementReasons {
         refusal = NodeFilter.SHARED_VOLUME;
       }
       if (refusal == null) {
-        refusal = occupancy.refusalOf(node, ClusterOccupancy.group(task), requirements);
+        refusal = occupancy.refusalOf(node, task, requirements);
       }
       if (refusal != null && refusals.size() < NODES_MAX) {
         refusals.add(
@@ -143,6 +143,8 @@ public final class PlacementReasons {
       case MAX_REPLICAS ->
           "it has %d tasks of the service, the most that a node may have"
               .formatted(occupancy.copiesOn(node.getId(), task.getServiceId()));
+      case HELD -> "its free capacity is held for the replacement of another task";
+      case UNHEALTHY -> "the node is unhealthy, and can't start tasks";
       case STARTING ->
           "it is still starting %d tasks of the service".formatted(NodeReservations.STARTING_MAX);
     };

@@ -82,6 +82,14 @@ public final class RequirementsCache {
     return !isMovedByUpdate && requirementsOf(task).evicts(node);
   }
 
+  /// Whether an update stops the task even if no node can take a successor: its node has stopped
+  /// satisfying the task's own constraints too, or a global service no longer wants a task there.
+  public boolean isExcluded(Task task, Node node) {
+    var own = SpecRevisions.find(service, task.getSpecVersion());
+    return !currentRequirements().constraintsHold(node)
+        && (task.getSlot() == 0 || (own != null && !requirementsOf(own).constraintsHold(node)));
+  }
+
   /// Whether the older of two tasks stays: it runs what the service asks for again, and its
   /// replacement does not.
   public boolean staysFor(Task predecessor, Task successor, ClusterState state) {

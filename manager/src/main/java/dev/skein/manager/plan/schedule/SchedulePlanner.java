@@ -1,27 +1,22 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.FairShare;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
-import dev.skein.manager.volume.state.VolumeBackupStates;
-import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.service.SharedNamespaces;
 import dev.skein.model.task.TaskStates;
-import dev.skein.model.volume.NodePaths;
-import dev.skein.model.volume.StandbyText;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Service;
@@ -35,7 +30,6 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -49,7 +43,8 @@ import org.jspecify.annotations.Nullable;
 /// node is left, the first task that still waits gets a status with the number of nodes that each
 /// filter refused. It holds for the others too (see [WaitReasons]), which cost nothing.
 ///
-/// A sick node gets a task only if no healthy node can take it.
+/// The most constrained tasks go first: those with one possible node, and then the others by their
+/// [PlacementOrder]. A [NodeChooser] knows which nodes a task should avoid.
 ///
 /// A round places a bounded number of tasks, shared among the revisions, and leaves the rest to the
 /// next.
@@ -80,10 +75,15 @@ public final class SchedulePlanner implements Planner {
     }
     waitingJoiners.retainAll(occupancy.waiting());
     groups.addAll(waitingJoiners);
-    var round = new Round(state, now, groups.size());
-    groups.forEach(round::place);
+    var round = new Round(state, now);
+    round.place(groups);
     round.placements.forEach(occupancy::expect);
     return round.plan.build();
+  }
+
+  /// The use of the nodes, including the placements of the last plan.
+  ClusterOccupancy occupancy() {
+    return occupancy;
   }
 
   /// The waiting groups of changed services and slots; all groups when a node may have become
@@ -124,15 +124,15 @@ public final class SchedulePlanner implements Planner {
     private final Instant now;
     private final Plan.Builder plan = Plan.builder();
     private final List<Task> placements = new ArrayList<>();
-    private final FairShare shares;
     private final SharedVolumeAffinity affinity;
     private final VolumeJobBlocks holds;
+    private final UpcomingServices upcoming;
     private final TaskStatus assignedStatus;
 
-    Round(ClusterState state, Instant now, int groups) {
+    Round(ClusterState state, Instant now) {
       this.state = state;
       this.now = now;
-      this.shares = new FairShare(PLACED_PER_ROUND, groups);
+      this.upcoming = new UpcomingServices(state, occupancy);
       this.affinity = new SharedVolumeAffinity(state);
       this.holds = new VolumeJobBlocks(state);
       this.assignedStatus =
@@ -140,49 +140,58 @@ public final class SchedulePlanner implements Planner {
               .build();
     }
 
-    void place(NodeReservations.Group group) {
-      var share = shares.next();
+    void place(SortedSet<NodeReservations.Group> groups) {
+      var free = new HashMap<NodeReservations.Group, List<Task>>();
+      for (var group : groups) {
+        var rest = placeTied(group);
+        if (!rest.isEmpty()) {
+          free.put(group, rest);
+        }
+      }
+      var shares = new FairShare(PLACED_PER_ROUND - placements.size(), free.size());
+      for (var group : PlacementOrder.of(free.keySet(), state, occupancy)) {
+        var before = placements.size();
+        placeAnywhere(group, free.getOrDefault(group, List.of()), shares.next());
+        shares.used(placements.size() - before);
+      }
+    }
+
+    /// Places the tasks that have no choice of nodes, and returns the others.
+    private List<Task> placeTied(NodeReservations.Group group) {
       var service = state.service(group.serviceId());
       if (service != null && hasSurplus(service, state)) {
-        return;
+        return List.of();
       }
-      var before = placements.size();
-      var homes = occupancy.requirementsOf(group, state).homes(state, group.serviceId());
+      var requirements = occupancy.requirementsOf(group, state);
+      var homes = requirements.homes(state, group.serviceId());
       if (service != null && placeJoiners(service, group, homes)) {
-        shares.used(placements.size() - before);
-        return;
+        return List.of();
       }
       if (!homes.isEmpty()) {
-        // First, so that other replicas do not take their room.
         occupancy
             .tasks(group)
             .takeWhile(task -> task.getSlot() <= VolumeLocator.SLOT_MAX)
             .forEach(task -> placeAtHome(task, homes.get(task.getSlot())));
       }
       var returned = service == null ? Set.<String>of() : returnToVolumes(group, service, homes);
-      var free =
-          occupancy
-              .tasks(group)
-              .filter(task -> !homes.containsKey(task.getSlot()))
-              .filter(task -> !returned.contains(task.getId()));
-      var mayUse = List.<Task>of();
-      if (!holds.isEmpty() && !occupancy.requirementsOf(group, state).volumes().isEmpty()) {
-        mayUse = free.filter(task -> !isHeld(task, task.getNodeId())).toList();
-        free = mayUse.stream();
-      }
-      var tasks = free.iterator();
-      while (tasks.hasNext()) {
-        var task = tasks.next();
-        if (!task.getNodeId().isEmpty()) {
-          placeOn(state.node(task.getNodeId()), task, FilterCounts.NO_NODE);
+      var free = new ArrayList<Task>();
+      for (var task : occupancy.tasks(group).toList()) {
+        if ((!homes.isEmpty() && homes.containsKey(task.getSlot()))
+            || returned.contains(task.getId())
+            || (jobsMayBlock(requirements) && isHeld(task, task.getNodeId()))) {
           continue;
         }
-        placeAnywhere(group, task, tasks, share, mayUse);
-        if (!Slot.of(task).isNowhere()) {
-          break;
+        if (task.getNodeId().isEmpty()) {
+          free.add(task);
+        } else {
+          placeOn(state.node(task.getNodeId()), task, FilterCounts.NO_NODE);
         }
       }
-      shares.used(placements.size() - before);
+      return free;
+    }
+
+    private boolean jobsMayBlock(NodeRequirements requirements) {
+      return !holds.isEmpty() && !requirements.volumes().isEmpty();
     }
 
     /// Places tasks beside the owners of their namespaces; false if the group joins none.
@@ -203,7 +212,7 @@ public final class SchedulePlanner implements Planner {
         var node = place.node();
         var joined = task.toBuilder().setNamespaceOwners(place.owners()).build();
         if (node == null) {
-          explain(task, place.waiting());
+          await(task, place.waiting());
         } else if (home != null) {
           placeAtHome(joined, home);
         } else if (!isHeld(task, node.getId())) {
@@ -249,7 +258,7 @@ public final class SchedulePlanner implements Planner {
           state.tasksOfSlot(task.getServiceId(), task.getSlot()).stream()
               .filter(old -> old.getNodeId().equals(node.getId()) && !TaskStates.wantsToRun(old))
               .anyMatch(old -> SlotHistory.mayStillRun(old, state));
-      var hasRoom = occupancy.refusalOf(node, group, requirements) == null;
+      var hasRoom = occupancy.refusalOf(node, task, requirements) == null;
       if (hasRoom && (!stopping || task.getDesiredState() != TaskState.TASK_STATE_RUNNING)) {
         assign(task, node);
       } else if (stopping) {
@@ -262,82 +271,21 @@ public final class SchedulePlanner implements Planner {
     private boolean isHeld(Task task, String nodeId) {
       var reason = holds.reason(task, nodeId);
       if (reason != null) {
-        explain(task, reason);
+        await(task, reason);
       }
       return reason != null;
-    }
-
-    /// The text is stored, so it gives the standby's age at a fixed time.
-    private @Nullable String failoverAdvice(Node owner, String volume) {
-      var standby =
-          NodeStates.isDown(owner) ? VolumeStandbys.best(state, owner.getId(), volume) : null;
-      if (standby == null
-          || !standby.hasRound()
-          || VolumeJobs.isLost(state, standby.getTargetNodeId())) {
-        return null;
-      }
-      return "; \"skein volume failover %s\" takes the standby on node %s, which was %s old when the node was lost"
-          .formatted(
-              volume,
-              VolumeJobs.nodeName(state, standby.getTargetNodeId()),
-              StandbyText.time(
-                  StandbyText.age(standby, Times.instant(owner.getStatus().getSince()))));
     }
 
     private void placeAtHome(Task task, VolumeLocator.@Nullable Home home) {
       if (home == null || isHeld(task, home.node().getId())) {
         return;
       }
-      var volume = home.volume(state, task.getSlot());
-      var waiting =
-          "waiting for node %s, which has its %s"
-              .formatted(NodeNames.of(home.node()), NodePaths.describe(volume));
-      var heir = VolumeClaimHolders.heir(state, home.node());
-      var violated = heir == null ? "" : occupancy.requirementsOf(task, state).violated(heir);
-      var failover = heir == null ? failoverAdvice(home.node(), volume) : null;
-      if (failover != null) {
-        explain(task, waiting + failover);
-      } else if (heir != null && !violated.isEmpty()) {
-        explain(
-            task,
-            waiting
-                + " (its machine joined again as node %s, which does not satisfy %s)"
-                    .formatted(heir.getId(), violated));
-      } else if (heir == null
-          && NodeStates.isDown(home.node())
-          && VolumeBackupStates.isBackedUp(state, task)) {
-        explain(
-            task,
-            waiting
-                + " (%s); if it is lost, \"skein volume restore --lost %s\" %s"
-                    .formatted(
-                        state.node(home.node().getId()) == null
-                            ? "the node was removed"
-                            : "1 node not ready",
-                        NodeNames.of(home.node()),
-                        NodePaths.isPath(volume)
-                            ? "says what its backups have"
-                            : "restores the latest backup"));
-      } else if (state.node(home.node().getId()) == null) {
-        explain(
-            task,
-            waiting
-                + " (the node was removed: join its machine again with its volumes, or start"
-                + " without the data with --volume-roaming)");
-      } else if (home.isOccupied(task, state)) {
-        explain(task, waiting + " (the task before it is still stopping)");
-      } else if (NodeRequirements.isDrained(home.node())
-          && !NodeStates.isDown(home.node())
-          && !NodePaths.isPath(volume)
-          && !VolumeJobs.shelters(state, home.node(), task)
-          && !VolumeJobs.drainMoves(state, home.node(), List.of(volume))) {
-        explain(
-            task,
-            waiting
-                + " (1 node not available for new tasks); \"skein node update --move-volumes %s\" moves the volume"
-                    .formatted(NodeNames.of(home.node())));
+      var wait = new HomeWait(state, task, home);
+      var obstacle = wait.obstacle(occupancy.requirementsOf(task, state));
+      if (obstacle == null) {
+        placeOn(home.node(), task, wait.text());
       } else {
-        placeOn(home.node(), task, waiting);
+        explain(task, wait.text() + obstacle);
       }
     }
 
@@ -363,7 +311,7 @@ public final class SchedulePlanner implements Planner {
       var refusals = new FilterCounts(requirements.runtime());
       var refusal = node == null ? NodeFilter.NOT_READY : requirements.refusalOf(node);
       if (node != null && refusal == null) {
-        refusal = occupancy.refusalOf(node, ClusterOccupancy.group(task), requirements);
+        refusal = occupancy.refusalOf(node, task, requirements);
       }
       if (node != null && refusal == null) {
         assign(task, node);
@@ -373,59 +321,63 @@ public final class SchedulePlanner implements Planner {
       }
     }
 
-    /// @param first the first waiting task
-    /// @param others the other waiting tasks, in their order
-    /// @param mayUse those of them all that a job on volumes may keep from some nodes
-    private void placeAnywhere(
-        NodeReservations.Group group,
-        Task first,
-        Iterator<Task> others,
-        int share,
-        List<Task> mayUse) {
-      if (order == null || !order.isOf(state.nodes())) {
-        order = new NodeRankingCache(state.nodes(), occupancy);
-      }
-      var unheld = affinity.choice(first, occupancy);
-      var shared = holds.narrowed(unheld, mayUse);
-      var leaving = leaving(first);
-      var nodes =
-          new SpreadTree(
-              group, state, occupancy, order, shared, leaving, order.shunsSick(state), now);
+    /// @param tasks the group's tasks that have a choice of nodes, by slot
+    private void placeAnywhere(NodeReservations.Group group, List<Task> tasks, int share) {
+      var requirements = occupancy.requirementsOf(group, state);
+      var unheld = affinity.choice(tasks.getFirst(), occupancy);
+      var shared = holds.narrowed(unheld, jobsMayBlock(requirements) ? tasks : List.of());
+      var nodes = chooser(group, tasks.getFirst(), shared);
       // The first task of sharers decides where the others go.
-      var limit = shared == null || shared.isSettled() ? share : Math.min(share, 1);
-      var next = first;
-      for (var placed = 0; placed < limit; placed++) {
-        var task = next;
+      var left = shared == null || shared.isSettled() ? share : Math.min(share, 1);
+      var isExplained = false;
+      var isFull = false;
+      for (var task : tasks) {
+        var isHolder = HeldCapacity.isHeldFor(task);
         // When a node may run a global service, the reconciler creates another task there.
-        var isPlaced = !Slot.of(task).isNowhere() && nodes.place(node -> assign(task, node));
-        if (!isPlaced && nodes.hasShunned() && !nodes.refusals().has(NodeFilter.STARTING)) {
-          // A task on a sick node may still work, and one without a node can't.
-          nodes = new SpreadTree(group, state, occupancy, order, shared, leaving, false, now);
-          isPlaced = nodes.place(node -> assign(task, node));
-        }
-        if (!isPlaced) {
-          var outcome = FilterCounts.NO_NODE;
-          if (shared != null) {
-            waitingSharers.add(group);
-            outcome = shared.otherwise();
-          }
-          if (Objects.equals(shared, unheld)) {
-            explain(task, occupancy.requirementsOf(task, state), nodes.refusals(), outcome);
-          } else {
-            explain(task, outcome);
-          }
+        var isNowhere = task.getSlot() == 0;
+        if (isFull && !isHolder) {
+          continue;
+        } else if (left == 0) {
+          plan.goOn(Slot.of(task));
           return;
+        } else if (!isNowhere && nodes.place(task, node -> assign(task, node))) {
+          left--;
+          continue;
         }
-        if (!others.hasNext()) {
-          return;
+        if (shared != null) {
+          waitingSharers.add(group);
         }
-        next = others.next();
-        if (!next.getNodeId().isEmpty()) {
-          // It waits for one node, and the next round begins with it.
-          break;
+        var outcome = shared == null ? FilterCounts.NO_NODE : shared.otherwise();
+        if (isExplained && !isNowhere) {
+          explain(task, task.getStatus().getErr());
+        } else if (Objects.equals(shared, unheld)) {
+          explain(task, requirements, nodes.refusals(), outcome);
+        } else {
+          explain(task, outcome);
         }
+        isExplained = true;
+        isFull |= !isHolder && !isNowhere;
       }
-      plan.goOn(Slot.of(next));
+    }
+
+    private NodeChooser chooser(
+        NodeReservations.Group group, Task first, SharedVolumeAffinity.@Nullable Choice shared) {
+      var ranking =
+          order != null && order.isOf(state.nodes())
+              ? order
+              : new NodeRankingCache(state.nodes(), occupancy);
+      order = ranking;
+      var leaving = leaving(first);
+      var requirements = occupancy.requirementsOf(group, state);
+      return new NodeChooser(
+          group,
+          state,
+          occupancy,
+          ranking.shunsSick(state),
+          upcoming.displacedBy(state.service(group.serviceId()), requirements),
+          avoided ->
+              new SpreadTree(group, state, occupancy, ranking, shared, leaving, avoided, now),
+          now);
     }
 
     /// Counts the service's tasks that are being replaced start-first, by node. Costs nothing
@@ -457,7 +409,7 @@ public final class SchedulePlanner implements Planner {
             && node != null
             && requirements.refusalOf(node) == null) {
           occupancy.giveBack(node.getId(), old);
-          var refusal = occupancy.refusalOf(node, ClusterOccupancy.group(task), requirements);
+          var refusal = occupancy.refusalOf(node, task, requirements);
           occupancy.take(node.getId(), old);
           return refusal == null;
         }
@@ -487,7 +439,10 @@ public final class SchedulePlanner implements Planner {
               .addAllGenericResources(claimed)
               .setNodeId(node.getId())
               .setStatus(assignedStatus)
+              .clearHeldNodeId()
+              .clearWasPending()
               .build();
+      occupancy.release(task, node.getId());
       occupancy.take(node.getId(), assigned);
       placements.add(assigned);
       plan.update(assigned);
@@ -500,7 +455,28 @@ public final class SchedulePlanner implements Planner {
           refusals.text(waitsForTheOldOne(task, requirements) ? besideTheOldOne(task) : outcome));
     }
 
+    /// Records why no node takes a task, and ends its hold if that is of no use any more.
     private void explain(Task task, String reason) {
+      if (HeldCapacity.isHeldFor(task) && !mayGetHeldNode(task)) {
+        var status = TaskFactory.pending(now).setErr(reason);
+        plan.update(task.toBuilder().clearHeldNodeId().setStatus(status).build());
+      } else {
+        await(task, reason);
+      }
+    }
+
+    /// Whether the node only has to reconnect, or to finish stopping or starting other tasks.
+    private boolean mayGetHeldNode(Task task) {
+      var node = state.node(task.getHeldNodeId());
+      return node != null
+          && !NodeStates.isDown(node)
+          && (!NodeStates.isReady(node)
+              || occupancy.of(node.getId()).isStarting(ClusterOccupancy.group(task))
+              || state.tasksOfNode(node.getId()).stream().anyMatch(ClusterOccupancy::isStopping));
+    }
+
+    /// Records what a task waits for.
+    private void await(Task task, String reason) {
       if (!task.getStatus().getErr().equals(reason)) {
         plan.observe(task, TaskFactory.pending(now).setErr(reason).build());
       }

@@ -54,15 +54,7 @@ public final class SharedVolumeAffinity {
   @Nullable Choice choice(NodeReservations.Group group, ClusterOccupancy occupancy) {
     var own = occupancy.requirementsOf(group, state);
     var service = state.service(group.serviceId());
-    var stack = service == null ? "" : Stacks.owner(Kinds.SERVICE, service);
-    // Stacks that only Docker's client has deployed may rely on a volume for each node.
-    if (service == null || state.byName(Kinds.STACK, stack) == null) {
-      return null;
-    }
-    var affinity =
-        stacks
-            .computeIfAbsent(stack, _ -> volumes(stack, deploying(stack)))
-            .group(service.getSpec().getName());
+    var affinity = service == null ? List.<SharedVolumes.Use>of() : sharers(service);
     for (var sharer : affinity) {
       // A user who excludes the node of a service that shares the volume wants this service
       // elsewhere.
@@ -86,6 +78,17 @@ public final class SharedVolumeAffinity {
       }
     }
     return affinity.isEmpty() ? null : first(group, affinity, occupancy);
+  }
+
+  /// The services that have to run on one node with this service.
+  List<SharedVolumes.Use> sharers(Service service) {
+    var stack = Stacks.owner(Kinds.SERVICE, service);
+    // Stacks that only Docker's client has deployed may rely on a volume for each node.
+    return state.byName(Kinds.STACK, stack) == null
+        ? List.of()
+        : stacks
+            .computeIfAbsent(stack, _ -> volumes(stack, deploying(stack)))
+            .group(service.getSpec().getName());
   }
 
   /// Returns the nodes for one task, which may also have to suit the services that share its

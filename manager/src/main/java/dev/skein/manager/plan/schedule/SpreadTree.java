@@ -1,9 +1,9 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.model.node.NodeConditions;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PlacementStrategy;
+import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 import java.util.List;
@@ -12,6 +12,7 @@ import java.util.PriorityQueue;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// Chooses the nodes for a group's tasks: spread evenly over the values of each label, outermost
@@ -35,9 +36,10 @@ final class SpreadTree {
   private final Branch root = new Branch();
   private final List<RankedNode> nodes;
   private final Map<String, Integer> leaving;
-  private final boolean shunsSick;
+  private final Predicate<Node> avoided;
   private int examined;
-  private boolean hasShunned;
+  private boolean hasAvoided;
+  private boolean hasDropped;
 
   /// The nodes that share the values of the outer labels.
   private static final class Branch {
@@ -54,7 +56,7 @@ final class SpreadTree {
   }
 
   /// @param leaving the numbers of the service's tasks that have a successor, by node
-  /// @param shunsSick whether sick nodes are left out
+  /// @param avoided tests whether a node with room is left out all the same
   SpreadTree(
       NodeReservations.Group group,
       ClusterState state,
@@ -62,10 +64,10 @@ final class SpreadTree {
       NodeRankingCache order,
       SharedVolumeAffinity.@Nullable Choice shared,
       Map<String, Integer> leaving,
-      boolean shunsSick,
+      Predicate<Node> avoided,
       Instant now) {
     this.leaving = leaving;
-    this.shunsSick = shunsSick;
+    this.avoided = avoided;
     this.shared = shared;
     this.group = group;
     this.requirements = occupancy.requirementsOf(group, state);
@@ -101,16 +103,16 @@ final class SpreadTree {
   /// Finds the best node with room for one task; false when none is left.
   ///
   /// @param assign must take the task's room on the node in the [ClusterOccupancy]
-  boolean place(Consumer<Node> assign) {
-    return place(root, labels.size(), assign);
+  boolean place(Task task, Consumer<Node> assign) {
+    return place(task, root, labels.size(), assign);
   }
 
-  private boolean place(Branch branch, int labelsLeft, Consumer<Node> assign) {
+  private boolean place(Task task, Branch branch, int labelsLeft, Consumer<Node> assign) {
     if (labelsLeft == 0) {
-      return place(branch.candidates, assign);
+      return place(task, branch.candidates, assign);
     }
     for (var least = least(branch); least != null; least = least(branch)) {
-      if (place(least, labelsLeft - 1, assign)) {
+      if (place(task, least, labelsLeft - 1, assign)) {
         least.copies++;
         return true;
       }
@@ -129,7 +131,7 @@ final class SpreadTree {
     return least;
   }
 
-  private boolean place(PriorityQueue<RankedNode> candidates, Consumer<Node> assign) {
+  private boolean place(Task task, PriorityQueue<RankedNode> candidates, Consumer<Node> assign) {
     while (true) {
       while (examined < nodes.size()
           && (candidates.isEmpty() || nodes.get(examined).compareTo(candidates.element()) < 0)) {
@@ -139,13 +141,17 @@ final class SpreadTree {
       if (best == null) {
         return false;
       }
-      var refusal = occupancy.refusalOf(best.node, group, requirements);
-      if (refusal == null) {
+      var refusal = occupancy.refusalOf(best.node, task, requirements);
+      if (refusal != null) {
+        refusals.add(refusal);
+        hasDropped = true;
+      } else if (avoided.test(best.node)) {
+        hasAvoided = true;
+      } else {
         assign.accept(best.node);
         candidates.add(ranked(best));
         return true;
       }
-      refusals.add(refusal);
     }
   }
 
@@ -155,9 +161,7 @@ final class SpreadTree {
     if (refusal == null && shared != null && shared.excludes(next.node)) {
       refusal = NodeFilter.SHARED_VOLUME;
     }
-    if (refusal == null && shunsSick && NodeConditions.isSick(next.node)) {
-      hasShunned = true;
-    } else if (refusal == null) {
+    if (refusal == null) {
       branch(SpreadLabels.values(next.node, labels), 0).candidates.add(ranked(next));
     } else {
       refusals.add(refusal);
@@ -178,9 +182,14 @@ final class SpreadTree {
     return Math.max(0, copies - leaving.getOrDefault(node.getId(), 0));
   }
 
-  /// Whether a node was left out only because it is sick.
-  boolean hasShunned() {
-    return hasShunned;
+  /// Whether a node with room was left out.
+  boolean hasAvoided() {
+    return hasAvoided;
+  }
+
+  /// Whether a node was dropped for lack of room.
+  boolean hasDropped() {
+    return hasDropped;
   }
 
   /// The refusals of all unsuitable nodes, and of those that were found to have no room.

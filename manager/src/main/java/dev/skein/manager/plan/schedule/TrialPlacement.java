@@ -2,6 +2,7 @@ package dev.skein.manager.plan.schedule;
 
 import dev.skein.model.node.NodeConditions;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import java.util.HashMap;
@@ -24,6 +25,9 @@ public final class TrialPlacement {
   }
 
   private NodeReservations use(String nodeId) {
+    if (loaded.isEmpty()) {
+      occupancy.loadHolds(state);
+    }
     if (loaded.add(nodeId)) {
       occupancy.load(state, nodeId);
     }
@@ -49,12 +53,12 @@ public final class TrialPlacement {
 
   /// Returns why the scheduler would not place all these tasks on the node, or null if it would.
   public @Nullable NodeFilter refusalOf(Node node, List<Task> tasks) {
-    use(node.getId());
     var task = tasks.getFirst();
-    var asked = occupancy.requirementsOf(task, state);
+    var asked = requirementsOf(task);
     var refusal = asked.refusalOf(node);
     if (refusal == null) {
-      refusal = occupancy.refusalOf(node, ClusterOccupancy.group(task), asked);
+      use(node.getId());
+      refusal = occupancy.refusalOf(node, task, asked);
     }
     if (refusal == null && tasks.size() > 1) {
       var assigned = assign(task, node);
@@ -82,6 +86,30 @@ public final class TrialPlacement {
             : task.toBuilder().clearGenericResources().addAllGenericResources(claimed).build();
     occupancy.take(node.getId(), assigned);
     return assigned;
+  }
+
+  NodeRequirements requirementsOf(Task task) {
+    return occupancy.requirementsOf(task, state);
+  }
+
+  /// Returns the nodes to which shared volumes or namespaces limit a task, or null for all nodes.
+  SharedVolumeAffinity.@Nullable Choice choice(
+      SharedVolumeAffinity affinity, Service service, Task task) {
+    if (!affinity.sharers(service).isEmpty()) {
+      state.nodes().keys().forEach(this::use);
+    }
+    return affinity.choice(task, occupancy);
+  }
+
+  /// Takes away all that a task of the state uses or holds, in whatever state it is.
+  void forget(Task task) {
+    use(task.getNodeId().isEmpty() ? task.getHeldNodeId() : task.getNodeId());
+    occupancy.account(task, -1);
+  }
+
+  /// Undoes [#forget].
+  void restore(Task task) {
+    occupancy.account(task, 1);
   }
 
   /// Takes a task off a node.

@@ -82,9 +82,20 @@ public final class Convergence {
       // A task of an earlier spec may have ended for good, but the update is about to replace it.
       explanation = explanation.toBuilder().setSettled(false).build();
     }
+    var excused = achieved.isEmpty() ? List.<Task>of() : pendingSinceBeforeTheUpdate(tasks);
+    var awaited =
+        explanation.toBuilder().setWantedTasks(explanation.getWantedTasks() - excused.size());
     var decided =
-        new ConvergenceRules(ObjectView.service(service), request, explanation, answer)
+        new ConvergenceRules(ObjectView.service(service), request, awaited.build(), answer)
             .decide(stableFor(achieved, request, now));
+    if (!excused.isEmpty()) {
+      decided = withPending(decided, excused, explanation.getWantedTasks());
+    }
+    var waiting = service.getUpdateStatus().getWaiting();
+    if (!waiting.isEmpty()
+        && decided.getState() == ConvergenceState.CONVERGENCE_STATE_PROGRESSING) {
+      decided = decided.toBuilder().setMessage("the update waits, because " + waiting).build();
+    }
     if (!isJob && isDone(decided)) {
       var guest = withGuest(decided, now);
       return guest != null
@@ -100,6 +111,30 @@ public final class Convergence {
             .setWaitsForRemovedNode(true)
             .setMessage("the node of a replica was removed: " + lost)
             .build();
+  }
+
+  /// An update does not wait for the slots that had no node before it either.
+  private List<Task> pendingSinceBeforeTheUpdate(Collection<Task> tasks) {
+    return service.getUpdateStatus().hasCompletedAt()
+        ? tasks.stream().filter(Task::getWasPending).toList()
+        : List.of();
+  }
+
+  /// The wait ends, but the service has not converged.
+  private ServiceConvergence withPending(
+      ServiceConvergence decided, List<Task> pending, long wanted) {
+    var answer = decided.toBuilder().setWantedTasks(wanted);
+    if (decided.getState() == ConvergenceState.CONVERGENCE_STATE_CONVERGED) {
+      var first = waitReasons.explained(pending.getFirst());
+      answer.setState(ConvergenceState.CONVERGENCE_STATE_IDLE);
+      answer.setMessage(
+          "the running replicas are updated, but %s%s is still pending: %s"
+              .formatted(
+                  Slot.of(first).name(state, service),
+                  pending.size() == 1 ? "" : ", like %d more,".formatted(pending.size() - 1),
+                  first.getStatus().getErr()));
+    }
+    return answer.build();
   }
 
   private static boolean isDone(ServiceConvergence decided) {

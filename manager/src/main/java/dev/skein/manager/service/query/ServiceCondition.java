@@ -7,7 +7,6 @@ import static dev.skein.proto.v1.Condition.CONDITION_HEALTHY;
 import static dev.skein.proto.v1.Condition.CONDITION_IDLE;
 
 import dev.skein.common.time.Times;
-import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.problem.state.ConditionCounts;
@@ -278,11 +277,7 @@ public final class ServiceCondition {
 
   /// Returns a task's name: `web.3`, or `agent.HOSTNAME` in a global service.
   public String name(Task task) {
-    var place =
-        task.getSlot() != 0
-            ? Integer.toString(task.getSlot())
-            : NodeNames.ofId(state, task.getNodeId());
-    return service.getSpec().getName() + (place.isEmpty() ? "" : "." + place);
+    return Slot.of(task).name(state, service);
   }
 
   /// The tasks in a bad condition, without silent guests and lost LANs, which are other problems.

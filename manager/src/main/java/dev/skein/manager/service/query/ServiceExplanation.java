@@ -325,6 +325,9 @@ public final class ServiceExplanation {
               .formatted(message.isEmpty() ? "paused" : message, canGoBack ? orBack : ""));
     } else if (UpdateStates.isReplacing(service)) {
       answer.addSentences("An update is under way: %s.".formatted(message));
+      if (!update.getWaiting().isEmpty()) {
+        answer.addSentences("It waits, because %s.".formatted(update.getWaiting()));
+      }
     } else if (update.getState() == UpdateState.UPDATE_STATE_CANARY) {
       answer.addSentences(
           ("Its update holds at its canaries: %s. Go on with 'skein service promote %s', or go back"

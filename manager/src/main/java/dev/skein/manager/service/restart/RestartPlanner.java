@@ -9,13 +9,17 @@ import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.cluster.KeptDefaults;
+import dev.skein.model.replica.ReplicaTraits;
+import dev.skein.model.replica.ReplicaTraits.Trait;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.RestartPolicy;
@@ -223,9 +227,25 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
           if (!delay.isZero()) {
             replacement.setStartAfter(Times.timestamp(now.plus(delay)));
           }
-          plan.create(replacement.build());
+          plan.create(afterEnd(task, replacement, service).build());
         }
       }
+    }
+
+    /// A restarted replica keeps its capacity, and remembers where it has failed.
+    private Task.Builder afterEnd(Task ended, Task.Builder replacement, RequirementsCache service) {
+      if (!HeldCapacity.isStored(state)) {
+        return replacement;
+      }
+      if (ended.getSlot() > 0) {
+        var isFailure = ended.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN;
+        var traits = ReplicaTraits.of(service.service().getSpec());
+        replacement
+            .clearFailures()
+            .addAllFailures(
+                SlotFailures.after(ended, isFailure, traits.has(Trait.LOCAL_DATA), now));
+      }
+      return HeldCapacity.hold(state, replacement, ended.getNodeId());
     }
 
     /// Starts a waiting task when its delay is over and its predecessors have stopped.

@@ -6,7 +6,7 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.NamespaceAffinity;
-import dev.skein.manager.plan.schedule.NodeRequirements;
+import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
@@ -94,7 +94,8 @@ public final class SharedNamespacePlanner implements Planner {
   }
 
   /// Adds the owner's task if the joining task's constraints or volumes need another node that
-  /// suits both. Only a task that is older than the waiting task moves, so that it moves only once.
+  /// has room for both. Only a task that is older than the waiting task moves, so that it moves
+  /// only once.
   private static void misplaced(ClusterState state, Task joiner, String name, Set<String> leaving) {
     var service = Objects.requireNonNull(state.service(joiner.getServiceId()));
     var owner = Stacks.sibling(state, service.getSpec(), name);
@@ -102,14 +103,15 @@ public final class SharedNamespacePlanner implements Planner {
       return;
     }
     var suitable = NamespaceAffinity.suitable(state, service, joiner.getSlot());
-    var own = NodeRequirements.of(owner);
+    var board = new TrialPlacement(state);
     for (var task : state.tasksOfSlot(owner.getId(), joiner.getSlot())) {
       if (TaskStates.isLive(task)
           && !SlotHistory.wasNeverAssigned(task)
           && Times.compare(task.getCreatedAt(), joiner.getCreatedAt()) < 0
           && suitable.stream().noneMatch(node -> node.getId().equals(task.getNodeId()))
           && !Replicas.traits(state, owner, task).hasDataOnNode()
-          && suitable.stream().anyMatch(node -> own.refusalOf(node) == null)) {
+          && suitable.stream()
+              .anyMatch(node -> board.refusalOf(node, List.of(task, joiner)) == null)) {
         leaving.add(task.getId());
       }
     }

@@ -1,5 +1,7 @@
 package dev.skein.manager.service.state;
 
+import dev.skein.manager.node.NodeNames;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import java.util.Collection;
@@ -100,6 +102,12 @@ public record Slot(String serviceId, int number, String nodeId, long iteration)
     }
     var byNode = nodeId.compareTo(other.nodeId);
     return byNode != 0 ? byNode : Long.compare(iteration, other.iteration);
+  }
+
+  /// The slot's name for users: `web.3`, or `agent.HOSTNAME` in a global service.
+  public String name(ClusterState state, Service service) {
+    var place = isOfGlobalService() ? NodeNames.ofId(state, nodeId) : Integer.toString(number);
+    return service.getSpec().getName() + (place.isEmpty() ? "" : "." + place);
   }
 
   /// A task's name as in Docker: `web.1.TASK`, or `agent.NODE.TASK` for a global service.

@@ -56,7 +56,12 @@ record Rollout(boolean rollback, UpdateConfig config, FailureAction action, long
   long places(long replaced, long underWay) {
     var parallelism = Defaults.updateParallelism(config);
     var atOnce = parallelism == 0 ? Long.MAX_VALUE : Math.max(0, parallelism - underWay);
-    return hasCanaries() ? Math.min(atOnce, Math.max(0, canaries - replaced)) : atOnce;
+    return Math.min(atOnce, canariesLeft(replaced));
+  }
+
+  /// The number of further slots that may be replaced before the update holds.
+  long canariesLeft(long replaced) {
+    return hasCanaries() ? Math.max(0, canaries - replaced) : Long.MAX_VALUE;
   }
 
   /// Whether the failures exceed the allowed ratio. Canaries are measured by their own number.

@@ -3,7 +3,9 @@ package dev.skein.manager.service.update;
 import dev.skein.common.time.Times;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.RequirementsCache;
+import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.service.restart.RestartDecision;
+import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
@@ -39,9 +41,13 @@ final class RolloutProgress {
   private final List<Task> needless = new ArrayList<>();
   private final List<Task> replacements = new ArrayList<>();
   private final List<Task> ended = new ArrayList<>();
-  // The slots in which this revision ran until a drain or a shutdown of the host stopped it.
+  // The slots in which this revision ran until its node was drained, shut down or lost.
   private final Set<Slot> interrupted = new HashSet<>();
+  // The ids of the replacements for which no node has a place. They hold up no other slot.
+  private final Set<String> placeless = new HashSet<>();
+  private final WaitReasons waitReasons;
   private final boolean stopFirst;
+  private boolean hasRun;
   private int slotCount;
   private Instant changedAt = Instant.EPOCH;
   // The earliest time at which the answers below change by themselves.
@@ -53,6 +59,7 @@ final class RolloutProgress {
     this.state = state;
     this.service = service;
     this.now = now;
+    this.waitReasons = new WaitReasons(state);
     var slots = new TreeMap<Slot, List<Task>>();
     for (var task : state.tasksOfService(service.service().getId())) {
       slots.computeIfAbsent(Slot.of(task), slot -> new ArrayList<>(2)).add(task);
@@ -72,8 +79,11 @@ final class RolloutProgress {
       }
       if (isOfThisRevision(task) && TaskStates.isTerminal(task.getStatus().getState())) {
         ended.add(task);
-        if (task.hasRunningSince()
-            && task.getStatus().getState() == TaskState.TASK_STATE_SHUTDOWN) {
+      }
+      if (isOfThisRevision(task) && task.hasRunningSince()) {
+        hasRun = true;
+        if (task.getStatus().getState() == TaskState.TASK_STATE_SHUTDOWN
+            || SlotHistory.isLost(task, state)) {
           interrupted.add(Slot.of(task));
         }
       }
@@ -93,12 +103,33 @@ final class RolloutProgress {
         outOfDate.add(history);
       } else {
         replacements.add(last);
+        if (filling.size() == 1 && hasNoPlace(last, history)) {
+          placeless.add(last.getId());
+        }
       }
     } else if (!service.isUpToDate(last, state.node(last.getNodeId()))
         // A global service's task on a lost node is updated when the node returns.
         && !SlotHistory.isLost(last, state)) {
       outOfDate.add(history);
     }
+  }
+
+  /// Without holds, a task that waits for its predecessor's capacity would look the same.
+  private boolean hasNoPlace(Task task, SlotHistory history) {
+    return SlotHistory.wasNeverAssigned(task)
+        && (task.getWasPending()
+            || (HeldCapacity.isStored(state)
+                && !HeldCapacity.isHeldFor(task)
+                && !history.hasOneStoppingBeside(task, state)
+                && !waitReasons.explained(task).getStatus().getErr().isEmpty()));
+  }
+
+  /// Whether the task would be pending without the update too. Then the other slots show whether
+  /// the revision works.
+  private boolean isExcused(Task task) {
+    return hasRun
+        && placeless.contains(task.getId())
+        && (task.getWasPending() || interrupted.contains(Slot.of(task)));
   }
 
   private boolean waitsBesideAnOldTask(List<Task> filling) {
@@ -144,7 +175,7 @@ final class RolloutProgress {
   int underWay(Rollout rollout) {
     var count = 0;
     for (var task : replacements) {
-      if (!isThrough(task, rollout, rollout.delay())) {
+      if (!placeless.contains(task.getId()) && !isThrough(task, rollout, rollout.delay())) {
         count++;
       }
     }
@@ -194,6 +225,7 @@ final class RolloutProgress {
     if (SlotHistory.isLost(task, state)
         || task.getRestarts() > 0
         || TaskStates.isTerminal(task.getStatus().getState())
+        || isExcused(task)
         || Slot.of(task).isNowhere()) {
       return true;
     }
@@ -258,6 +290,7 @@ final class RolloutProgress {
         || TaskStates.isTerminal(task.getStatus().getState())
         || task.getRestarts() > 0
         || interrupted.contains(Slot.of(task))
+        || isExcused(task)
         || Slot.of(task).isNowhere()) {
       return false;
     }

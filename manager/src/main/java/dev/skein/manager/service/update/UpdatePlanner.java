@@ -8,21 +8,21 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.RequirementsCache;
+import dev.skein.manager.plan.schedule.SuccessorTrial;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.LossNotices;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
-import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.model.code.MessageCodes;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.route.Routes;
-import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
@@ -40,6 +40,7 @@ import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 
 /// Replaces tasks that do not run their service's current revision: a limited number at a time, in
 /// the configured order and within the service's [DisruptionBudget]. It watches the replacements,
@@ -47,16 +48,29 @@ import java.util.Set;
 /// until it is promoted. All its knowledge is in the state: the tasks, and the service's update
 /// status. Jobs are not updated: they run another revision in another iteration.
 ///
+/// While no node has a place for a successor, the old task keeps running and the status says why.
+/// At the progress deadline, that counts as a failure.
+///
 /// It resumes a paused update when the status is cleared, as every user's update of the service
 /// does.
-public record UpdatePlanner(TaskFactory tasks) implements Planner {
-  /// Maximum slots of a service replaced per round.
-  private static final int REPLACED_PER_ROUND = 1_000;
+public final class UpdatePlanner implements Planner {
+  private final TaskFactory tasks;
+  // The services whose updates wait for a place. This index is derived from the state.
+  private final Set<String> waiting = new TreeSet<>();
+
+  public UpdatePlanner(TaskFactory tasks) {
+    this.tasks = tasks;
+  }
 
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, now);
-    for (var id : toLookAt(state, dirty)) {
+    var ids = toLookAt(state, dirty);
+    if (!waiting.isEmpty() && mayChangeCapacity(state, dirty)) {
+      ids.addAll(waiting);
+    }
+    waiting.removeAll(ids);
+    for (var id : ids) {
       var service = state.service(id);
       if (service != null
           && ServiceStates.getsTasks(service)
@@ -66,6 +80,18 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
       }
     }
     return round.plan.build();
+  }
+
+  /// Reports of running tasks, which are most changes, neither free nor take capacity.
+  private static boolean mayChangeCapacity(ClusterState state, DirtyKeys dirty) {
+    return dirty.cluster()
+        || dirty.stacks()
+        || dirty.volumeJobs()
+        || !dirty.nodes().isEmpty()
+        || !dirty.services().isEmpty()
+        || dirty.tasks().stream()
+            .map(state::task)
+            .anyMatch(task -> task == null || !DisruptionBudget.isAvailable(task, state));
   }
 
   /// Returns the changed services, and those with a changed slot that are or must be updated.
@@ -102,10 +128,12 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
     private final Set<String> restoredRoutes = new HashSet<>();
     private final Instant now;
     private final Plan.Builder plan = Plan.builder();
+    private final SuccessorTrial trial;
 
     Round(ClusterState state, Instant now) {
       this.state = state;
       this.now = now;
+      this.trial = new SuccessorTrial(state);
     }
 
     void roll(Service service) {
@@ -121,15 +149,14 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
       }
       if (!UpdateStates.isRolling(service)) {
         if (!slots.outOfDate().isEmpty()) {
-          begin(service);
-          replaceNext(service, slots, rollout);
+          begin(service, replaceNext(service, slots, rollout));
         }
         return;
       }
       var begunAt = begunAt(service);
       var failed = slots.failed(rollout, begunAt);
       if (rollout.isTooMany(failed.size(), slots.slotCount())
-          && stopFor(failed.getLast(), service, rollout)) {
+          && stopFor(cause(failed.getLast()), service, rollout)) {
         return;
       }
       if (slots.isComplete(rollout)) {
@@ -138,7 +165,28 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
       }
       if (slots.isHolding(rollout)) {
         hold(service, slots);
-      } else if (!replaceNext(service, slots, rollout) && isOutOfBudget(slots, rollout, begunAt)) {
+      } else {
+        var obstacles = replaceNext(service, slots, rollout);
+        if (!obstacles.equals(SlotReplacer.Obstacles.NONE) && isStalled(slots, rollout, begunAt)) {
+          giveUp(service, rollout, obstacles, failed.size(), slots.slotCount());
+          return;
+        }
+        var status = service.getUpdateStatus();
+        if (!status.getWaiting().equals(shown(obstacles))) {
+          var changed = status.toBuilder().setWaiting(shown(obstacles));
+          plan.update(service.toBuilder().setUpdateStatus(changed).build());
+        }
+      }
+      var changesAt = slots.changesAt();
+      if (changesAt != null) {
+        plan.wake(new DirtyKey.OfService(service.getId()), changesAt);
+      }
+    }
+
+    /// Ends the wait of an update that can replace no further slot.
+    private void giveUp(
+        Service service, Rollout rollout, SlotReplacer.Obstacles obstacles, int failed, int slots) {
+      if (obstacles.isOverBudget()) {
         pause(
             service,
             rollout,
@@ -147,10 +195,15 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
                 + " of --max-unavailable are down already");
         return;
       }
-      var changesAt = slots.changesAt();
-      if (changesAt != null) {
-        plan.wake(new DirtyKey.OfService(service.getId()), changesAt);
+      var cause = " because " + obstacles.reason();
+      if (!rollout.isTooMany(failed + obstacles.placeless(), slots)
+          || !stopFor(cause, service, rollout)) {
+        pause(service, rollout, cause);
       }
+    }
+
+    private String shown(SlotReplacer.Obstacles obstacles) {
+      return HeldCapacity.isStored(state) ? obstacles.reason() : "";
     }
 
     /// Returns when the update began or was resumed. If that is in the future, because a clock was
@@ -161,16 +214,17 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
     }
 
     private void report(Service service, UpdateStatus.Builder status) {
-      plan.update(service.toBuilder().setUpdateStatus(status).build());
+      plan.update(service.toBuilder().setUpdateStatus(status.clearWaiting()).build());
     }
 
-    private void begin(Service service) {
-      report(
-          service,
+    private void begin(Service service, SlotReplacer.Obstacles obstacles) {
+      var status =
           UpdateStatus.newBuilder()
               .setState(UpdateState.UPDATE_STATE_UPDATING)
               .setStartedAt(Times.timestamp(now))
-              .setMessage("update in progress"));
+              .setMessage("update in progress")
+              .setWaiting(shown(obstacles));
+      plan.update(service.toBuilder().setUpdateStatus(status).build());
     }
 
     /// Reports that the canaries run and that the user must decide.
@@ -208,16 +262,16 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
     }
 
     /// Acts on a failure; false when the update continues.
-    private boolean stopFor(Task failed, Service service, Rollout rollout) {
+    private boolean stopFor(String cause, Service service, Rollout rollout) {
       if (rollout.action() == FailureAction.FAILURE_ACTION_CONTINUE) {
         return false;
       }
       if (rollout.action() == FailureAction.FAILURE_ACTION_ROLLBACK
           && !rollout.rollback()
           && service.hasPreviousSpec()) {
-        rollBack(service, cause(failed));
+        rollBack(service, cause);
       } else {
-        pause(service, rollout, cause(failed));
+        pause(service, rollout, cause);
       }
       return true;
     }
@@ -284,55 +338,20 @@ public record UpdatePlanner(TaskFactory tasks) implements Planner {
           + (why.isEmpty() ? "" : ": " + why);
     }
 
-    /// Replaces as many slots as are allowed now, up to the limit of a round. This round's changes
-    /// trigger the next round.
-    ///
-    /// @return false when only the budget keeps the update from continuing
-    private boolean replaceNext(Service service, RolloutProgress slots, Rollout rollout) {
-      var underWay = slots.underWay(rollout);
-      var places = Math.min(REPLACED_PER_ROUND, rollout.places(slots.replaced(), underWay));
-      var budget = DisruptionBudget.of(state, service);
-      var refused = false;
-      for (var history : slots.outOfDate()) {
-        if (places == 0) {
-          break;
-        }
-        if (rollout.isStartFirst() || budget.takeDown(Slot.of(history.filling().getLast()))) {
-          replace(service, history, rollout);
-          places--;
-          underWay++;
-        } else {
-          refused = true;
-        }
+    private SlotReplacer.Obstacles replaceNext(
+        Service service, RolloutProgress slots, Rollout rollout) {
+      var replacer = new SlotReplacer(state, service, rollout, trial, tasks, plan, now);
+      var obstacles = replacer.replaceNext(slots);
+      if (replacer.lacksPlaces()) {
+        waiting.add(service.getId());
       }
-      return !refused || underWay > 0;
+      return obstacles;
     }
 
     /// Whether the update has made no progress for so long that it would wait forever.
-    private boolean isOutOfBudget(RolloutProgress slots, Rollout rollout, Instant begunAt) {
+    private boolean isStalled(RolloutProgress slots, Rollout rollout, Instant begunAt) {
       var changedAt = slots.changedAt();
       return slots.isPast(rollout.deadline(changedAt.isBefore(begunAt) ? begunAt : changedAt));
-    }
-
-    private void replace(Service service, SlotHistory history, Rollout rollout) {
-      var filling = history.filling();
-      var kept =
-          rollout.isStartFirst()
-              ? filling.stream().filter(TaskStates::isRunning).limit(1).toList()
-              : List.<Task>of();
-      for (var task : filling) {
-        if (!kept.contains(task)) {
-          plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
-        }
-      }
-      // With start-first, the old task runs until the new task does. Otherwise the new task waits
-      // until the old task has stopped.
-      var desired =
-          kept.isEmpty() && history.hasOneThatMayRun(state)
-              ? TaskState.TASK_STATE_READY
-              : TaskState.TASK_STATE_RUNNING;
-      var slot = Slot.of(filling.getLast());
-      plan.create(tasks.create(service, slot, service.getSpecVersion(), desired, now).build());
     }
   }
 }

@@ -15,6 +15,7 @@ import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
@@ -354,10 +355,10 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
             .forEach(task -> plan.desire(task, TaskState.TASK_STATE_SHUTDOWN));
         var service = revisions(last);
         if (isEmptied && ServiceStates.getsTasks(service.service())) {
-          plan.create(
-              factory
-                  .successor(service.service(), last, slot, TaskState.TASK_STATE_READY, now)
-                  .build());
+          var successor =
+              factory.successor(service.service(), last, slot, TaskState.TASK_STATE_READY, now);
+          var nodeId = VolumeJobRules.changesNode(job) ? job.getTargetNodeId() : last.getNodeId();
+          plan.create(HeldCapacity.hold(state, successor, nodeId).build());
         }
         isOver = true;
       }

@@ -228,7 +228,11 @@ class NaiveRankingTest {
               task -> use.services.add(Objects.requireNonNull(state.service(task.getServiceId()))));
     }
     var chosen = new HashMap<String, String>();
-    for (var service : state.services().values()) {
+    var mostConstrainedFirst =
+        Comparator.<Service>comparingLong(service -> choices(uses, service))
+            .thenComparingLong(service -> -Use.wanted(service).getMemoryBytes())
+            .thenComparingLong(service -> -Use.wanted(service).getNanoCpus());
+    for (var service : state.services().values().stream().sorted(mostConstrainedFirst).toList()) {
       var asked = NodeRequirements.of(service);
       var suitable = uses.stream().filter(use -> asked.refusalOf(use.node) == null).toList();
       for (var task : state.tasksOfService(service.getId())) {
@@ -243,6 +247,13 @@ class NaiveRankingTest {
       }
     }
     return chosen;
+  }
+
+  private static long choices(List<Use> uses, Service service) {
+    var asked = NodeRequirements.of(service);
+    return uses.stream()
+        .filter(use -> asked.refusalOf(use.node) == null && use.hasRoom(service))
+        .count();
   }
 
   private Optional<Use> best(List<Use> uses, Service service, List<String> labels) {

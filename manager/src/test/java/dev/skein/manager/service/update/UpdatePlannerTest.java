@@ -250,7 +250,7 @@ class UpdatePlannerTest {
     world.passWorking(Duration.ofSeconds(2));
     assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_PAUSED);
     assertThat(status().getMessage()).contains("insufficient resources on 1 node");
-    assertThat(world.running("web")).hasSize(1);
+    assertThat(world.running("web")).hasSize(2);
   }
 
   @Test

@@ -344,6 +344,17 @@ class VolumeLocatorTest {
     var parted =
         "db.1 may now start without its data, which stays in the volume data on node z; only"
             + " \"skein volume move\" takes data along";
+    for (var name : world.state().nodes().keys()) {
+      world.node(
+          name,
+          node -> {
+            node.getDescriptionBuilder()
+                .addCapabilitiesBuilder()
+                .setName("container")
+                .setAvailable(true);
+            return node;
+          });
+    }
     world.update("db", _ -> container());
     assertThat(update(container().putLabels("a", "b"))).isEmpty();
     assertThat(update(container().setVolumeRoaming(true))).containsExactly(parted);

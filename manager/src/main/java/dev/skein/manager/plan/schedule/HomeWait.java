@@ -1,0 +1,86 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.common.time.Times;
+import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.volume.state.VolumeBackupStates;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.volume.NodePaths;
+import dev.skein.model.volume.StandbyText;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Explains why a task waits for the node that has its data, and what the user can do. Pure.
+record HomeWait(ClusterState state, Task task, VolumeLocator.Home home) {
+  /// The beginning of every explanation.
+  String text() {
+    return "waiting for node %s, which has its %s"
+        .formatted(NodeNames.of(home.node()), NodePaths.describe(volume()));
+  }
+
+  private String volume() {
+    return home.volume(state, task.getSlot());
+  }
+
+  /// Returns the rest of the explanation, or null if only the node's filters remain to be asked.
+  @Nullable String obstacle(NodeRequirements requirements) {
+    var node = home.node();
+    var volume = volume();
+    var isRemoved = state.node(node.getId()) == null;
+    var heir = VolumeClaimHolders.heir(state, node);
+    var violated = heir == null ? "" : requirements.violated(heir);
+    var failover = heir == null ? failoverAdvice(node, volume) : null;
+    if (failover != null) {
+      return failover;
+    } else if (heir != null && !violated.isEmpty()) {
+      return " (its machine joined again as node %s, which does not satisfy %s)"
+          .formatted(heir.getId(), violated);
+    } else if (heir == null
+        && NodeStates.isDown(node)
+        && VolumeBackupStates.isBackedUp(state, task)) {
+      return " (%s); if it is lost, \"skein volume restore --lost %s\" %s"
+          .formatted(
+              isRemoved ? "the node was removed" : "1 node not ready",
+              NodeNames.of(node),
+              NodePaths.isPath(volume)
+                  ? "says what its backups have"
+                  : "restores the latest backup");
+    } else if (isRemoved) {
+      return " (the node was removed: join its machine again with its volumes, or start"
+          + " without the data with --volume-roaming)";
+    } else if (home.isOccupied(task, state)) {
+      return " (the task before it is still stopping)";
+    } else if (NodeRequirements.isDrained(node)
+        && !NodeStates.isDown(node)
+        && !NodePaths.isPath(volume)
+        && !VolumeJobs.shelters(state, node, task)
+        && !VolumeJobs.drainMoves(state, node, List.of(volume))) {
+      return " (1 node not available for new tasks); \"skein node update --move-volumes %s\" moves the volume"
+          .formatted(NodeNames.of(node));
+    }
+    return null;
+  }
+
+  /// The text is stored, so it gives the standby's age at a fixed time.
+  private @Nullable String failoverAdvice(Node owner, String volume) {
+    var standby =
+        NodeStates.isDown(owner) ? VolumeStandbys.best(state, owner.getId(), volume) : null;
+    if (standby == null
+        || !standby.hasRound()
+        || VolumeJobs.isLost(state, standby.getTargetNodeId())) {
+      return null;
+    }
+    return "; \"skein volume failover %s\" takes the standby on node %s, which was %s old when the node was lost"
+        .formatted(
+            volume,
+            VolumeJobs.nodeName(state, standby.getTargetNodeId()),
+            StandbyText.time(
+                StandbyText.age(standby, Times.instant(owner.getStatus().getSince()))));
+  }
+}

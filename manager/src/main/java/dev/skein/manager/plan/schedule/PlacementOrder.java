@@ -1,0 +1,50 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.proto.v1.Resources;
+import dev.skein.state.ClusterState;
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+
+/// Orders the groups that wait together, so that tasks with many possible nodes don't take the few
+/// nodes of other tasks: the fewest nodes with room first, and then the largest reservation.
+final class PlacementOrder {
+  /// Nodes are counted up to this number, which bounds the cost in a large cluster.
+  static final int CHOICES_MAX = 64;
+
+  private static final Comparator<Rank> MOST_CONSTRAINED_FIRST =
+      Comparator.comparingInt(Rank::choices)
+          .thenComparingLong(rank -> -rank.reserved().getMemoryBytes())
+          .thenComparingLong(rank -> -rank.reserved().getNanoCpus())
+          .thenComparing(Rank::group);
+
+  private record Rank(NodeReservations.Group group, int choices, Resources reserved) {}
+
+  private PlacementOrder() {}
+
+  static List<NodeReservations.Group> of(
+      Collection<NodeReservations.Group> groups, ClusterState state, ClusterOccupancy occupancy) {
+    if (groups.size() < 2) {
+      return List.copyOf(groups);
+    }
+    return groups.stream()
+        .map(group -> rank(group, state, occupancy))
+        .sorted(MOST_CONSTRAINED_FIRST)
+        .map(Rank::group)
+        .toList();
+  }
+
+  private static Rank rank(
+      NodeReservations.Group group, ClusterState state, ClusterOccupancy occupancy) {
+    var asked = occupancy.requirementsOf(group, state);
+    var choices = 0;
+    for (var node : state.nodes().values()) {
+      if (asked.refusalOf(node) == null
+          && occupancy.refusalOf(node, group, asked) == null
+          && ++choices == CHOICES_MAX) {
+        break;
+      }
+    }
+    return new Rank(group, choices, asked.reservations());
+  }
+}

@@ -1,0 +1,220 @@
+package dev.skein.manager.plan.schedule;
+
+import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.node.state.SickNodes;
+import dev.skein.manager.plan.allocate.AddressPlanner;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.node.NodeConditions;
+import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.SharedNamespaces;
+import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.NodePaths;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Finds a node for the next task of a slot before that task exists, with the scheduler's rules.
+/// Made for one state; owned by one thread.
+public final class SuccessorTrial {
+  private final ClusterState state;
+  private final TrialPlacement board;
+  private final SharedVolumeAffinity affinity;
+  private final Map<NodeReservations.Group, Map<Integer, VolumeLocator.Home>> homes =
+      new HashMap<>();
+  // Why no node has had room for a group. Until room is made, only a slot's own nodes can help.
+  private final Map<NodeReservations.Group, String> exhausted = new HashMap<>();
+  private @Nullable Boolean trustsConditions;
+
+  /// The result of a trial.
+  public sealed interface Result {}
+
+  /// A node that takes the successor once the tasks in `gone` have stopped.
+  public record Place(Node node, Task successor, List<Task> gone) implements Result {}
+
+  /// @param reason why no node takes the successor, worded like the reason of a pending task
+  public record NoPlace(String reason) implements Result {}
+
+  /// The nodes that a task may have, whatever their capacity.
+  ///
+  /// @param otherwise begins the reason if none of them takes it
+  record Candidates(Collection<Node> nodes, String otherwise) {}
+
+  public SuccessorTrial(ClusterState state) {
+    this(state, new TrialPlacement(state));
+  }
+
+  /// @param board shows the moves that the caller has planned, and gets those of [#take]
+  public SuccessorTrial(ClusterState state, TrialPlacement board) {
+    this.state = state;
+    this.board = board;
+    this.affinity = new SharedVolumeAffinity(state);
+  }
+
+  /// Looks for a node for a task of a revision in a slot. Changes nothing.
+  ///
+  /// @param gone the slot's tasks that end before the successor starts, oldest first
+  public Result find(Service service, Slot slot, long specVersion, List<Task> gone) {
+    var successor =
+        Task.newBuilder()
+            .setServiceId(service.getId())
+            .setSlot(slot.number())
+            .setNodeId(slot.nodeId())
+            .setSpecVersion(specVersion)
+            .build();
+    var lack = AddressPlanner.lackInNewNetworks(state, service, successor);
+    if (lack != null) {
+      return new NoPlace(lack);
+    }
+    gone.forEach(board::forget);
+    var result = search(service, successor, gone);
+    gone.forEach(board::restore);
+    return result;
+  }
+
+  /// Makes later trials see the successor in place of the tasks that it replaces.
+  public void take(Place place) {
+    place.gone().forEach(this::forget);
+    var _ = board.assign(place.successor(), place.node());
+  }
+
+  /// Makes later trials see a task as gone.
+  public void forget(Task task) {
+    board.forget(task);
+    if (!task.getNodeId().isEmpty()) {
+      exhausted.clear();
+    }
+  }
+
+  private Result search(Service service, Task successor, List<Task> gone) {
+    var candidates = candidates(service, successor);
+    var group = ClusterOccupancy.group(successor);
+    var isFree = candidates.nodes().size() == state.nodes().size();
+    for (var old : gone.reversed()) {
+      var node = state.node(old.getNodeId().isEmpty() ? old.getHeldNodeId() : old.getNodeId());
+      if (node != null
+          && !TaskStates.isTerminal(old.getStatus().getState())
+          && (isFree || candidates.nodes().contains(node))
+          && refusalOf(sheltering(node, old), successor) == null) {
+        return new Place(node, successor, gone);
+      }
+    }
+    var known = isFree ? exhausted.get(group) : null;
+    if (known != null) {
+      return new NoPlace(known);
+    }
+    var refusals = new FilterCounts(board.requirementsOf(successor).runtime());
+    Node unhealthy = null;
+    for (var node : candidates.nodes()) {
+      var refusal = refusalOf(node, successor);
+      if (refusal != null) {
+        refusals.add(refusal);
+      } else if (NodeConditions.isSick(node)) {
+        unhealthy = node;
+      } else {
+        return new Place(node, successor, gone);
+      }
+    }
+    if (unhealthy != null) {
+      return new Place(unhealthy, successor, gone);
+    }
+    var reason = refusals.text(candidates.otherwise());
+    if (isFree) {
+      exhausted.put(group, reason);
+    }
+    return new NoPlace(reason);
+  }
+
+  /// A drained node takes back a replica that has failed over to it.
+  private Node sheltering(Node node, Task old) {
+    return VolumeJobs.shelters(state, node, old) ? NodeStates.asActive(node) : node;
+  }
+
+  private @Nullable NodeFilter refusalOf(Node node, Task successor) {
+    var refusal = board.refusalOf(node, List.of(successor));
+    if (refusal != null && refusal != NodeFilter.STARTING) {
+      return refusal;
+    }
+    return NodeConditions.failsStarts(node) && trustsConditions() ? NodeFilter.UNHEALTHY : null;
+  }
+
+  /// If most nodes look unhealthy, or the only one does, the update may be the remedy.
+  private boolean trustsConditions() {
+    if (trustsConditions == null) {
+      trustsConditions = state.nodes().size() > 1 && !SickNodes.areMost(state);
+    }
+    return trustsConditions;
+  }
+
+  /// Returns the nodes to which the scheduler would limit a task of the service.
+  public Collection<Node> nodesFor(Service service, Task task) {
+    return candidates(service, task).nodes();
+  }
+
+  private Candidates candidates(Service service, Task task) {
+    var asked = board.requirementsOf(task);
+    var home =
+        homes
+            .computeIfAbsent(ClusterOccupancy.group(task), _ -> asked.homes(state, service.getId()))
+            .get(task.getSlot());
+    if (home != null) {
+      var volume = NodePaths.describe(home.volume(state, task.getSlot()));
+      return only(
+          home.node().getId(),
+          "it can run only on node %s, which has its %s"
+              .formatted(NodeNames.of(home.node()), volume));
+    }
+    if (!task.getNodeId().isEmpty()) {
+      return only(task.getNodeId(), FilterCounts.NO_NODE);
+    }
+    var owners = SharedNamespaces.owners(asked.task().getContainerSpec().getNamespaceOwners());
+    if (!owners.isEmpty()) {
+      return besideOwners(service, task, asked, owners);
+    }
+    var shared = board.choice(affinity, service, task);
+    return shared == null
+        ? new Candidates(state.nodes().values(), FilterCounts.NO_NODE)
+        : new Candidates(
+            state.nodes().values().stream().filter(node -> !shared.excludes(node)).toList(),
+            shared.otherwise());
+  }
+
+  private Candidates only(String nodeId, String otherwise) {
+    var node = state.node(nodeId);
+    return new Candidates(node == null ? List.of() : List.of(node), otherwise);
+  }
+
+  /// An owner that runs on no node that suits the task moves to one that suits both.
+  private Candidates besideOwners(
+      Service service, Task task, NodeRequirements asked, List<String> owners) {
+    var nodes = new ArrayList<>(state.nodes().values());
+    for (var name : owners) {
+      var owner = Stacks.sibling(state, service.getSpec(), name);
+      if (owner == null) {
+        continue;
+      }
+      var suitable = NamespaceAffinity.suitable(state, owner, task.getSlot());
+      var running =
+          state.tasksOfService(owner.getId()).stream()
+              .filter(TaskStates::isPlaced)
+              .map(each -> state.node(each.getNodeId()))
+              .filter(node -> node != null && asked.constraintsHold(node))
+              .filter(NodeRequirements.of(owner)::constraintsHold)
+              .toList();
+      nodes.retainAll(running.isEmpty() ? suitable : running);
+    }
+    return new Candidates(
+        nodes,
+        "no node suits both it and %s, whose namespaces it joins"
+            .formatted(String.join(" and ", owners)));
+  }
+}

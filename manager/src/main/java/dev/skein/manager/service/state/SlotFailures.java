@@ -1,0 +1,142 @@
+package dev.skein.manager.service.state;
+
+import dev.skein.common.time.Times;
+import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.NodeFailures;
+import dev.skein.proto.v1.Task;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/// Records on which nodes a slot has failed, so that the scheduler tries other nodes. Each task
+/// passes the record on to its successor, because the task history may be pruned. Pure.
+public final class SlotFailures {
+  /// After this many failures on a node, the slot avoids it. A deployment gives up after three.
+  static final int REPEATED = 2;
+
+  /// How long after the last failure on a node the slot forgets it.
+  static final Duration MEMORY = Duration.ofHours(1);
+
+  /// A task that has run for this long shows that its node works for the slot.
+  static final Duration STABLE = Duration.ofMinutes(5);
+
+  /// A task that has run for less than this may still be part of a crash loop.
+  static final Duration UNPROVEN = Duration.ofSeconds(30);
+
+  /// Maximum nodes in a record. The oldest is dropped first.
+  static final int NODES_MAX = 16;
+
+  private SlotFailures() {}
+
+  /// Returns the record for the successor of a task that has ended.
+  ///
+  /// @param isFailure whether the task has failed, as opposed to being stopped by its node
+  /// @param writesLocalData whether the task leaves data on its node, which its slot must not lose
+  public static List<NodeFailures> after(
+      Task ended, boolean isFailure, boolean writesLocalData, Instant now) {
+    var earlier = on(ended, ended.getNodeId(), now);
+    var record = new ArrayList<>(elsewhere(ended, now));
+    var entry =
+        NodeFailures.newBuilder().setNodeId(ended.getNodeId()).setLastAt(Times.timestamp(now));
+    var hasStarted = ended.hasRunningSince() || ended.getStatus().hasContainerStatus();
+    if (writesLocalData && (hasStarted || (earlier != null && earlier.getCount() == 0))) {
+      record.add(entry.build());
+    } else if (isFailure && !hasRunFor(ended, STABLE, Times.instant(ended.getUpdatedAt()))) {
+      var count = earlier == null ? 1 : Math.min(REPEATED, earlier.getCount() + 1);
+      record.add(entry.setCount(count).build());
+    }
+    return List.copyOf(record.subList(Math.max(0, record.size() - NODES_MAX), record.size()));
+  }
+
+  /// Returns the record for the tasks of a new revision: the nodes that a replica has had to leave
+  /// in order to run, and on which none runs now. Other failures may be the old revision's fault.
+  public static List<NodeFailures> faultsOfNodes(Collection<Task> tasks, Instant now) {
+    var byNode = new TreeMap<String, NodeFailures>();
+    var running = tasks.stream().filter(TaskStates::isRunning).toList();
+    for (var task : running) {
+      // A task that was never restarted has its record from the update that created it.
+      if (task.getRestarts() == 0 || hasRunFor(task, UNPROVEN, now)) {
+        elsewhere(task, now).stream()
+            .filter(entry -> entry.getCount() >= REPEATED)
+            .forEach(entry -> byNode.put(entry.getNodeId(), entry));
+      }
+    }
+    running.forEach(task -> byNode.remove(task.getNodeId()));
+    return byNode.values().stream().limit(NODES_MAX).toList();
+  }
+
+  /// Returns the task's record without its own node.
+  private static List<NodeFailures> elsewhere(Task task, Instant now) {
+    return recent(task, now).stream()
+        .filter(entry -> !entry.getNodeId().equals(task.getNodeId()))
+        .toList();
+  }
+
+  /// Returns the ids of the nodes that the task should avoid, the latest failure last.
+  public static List<String> avoided(Task task, Instant now) {
+    return recent(task, now).stream()
+        .filter(entry -> entry.getCount() >= REPEATED)
+        .map(NodeFailures::getNodeId)
+        .toList();
+  }
+
+  /// Returns the ids of the nodes that a slot of the service avoids, or to which a move has failed.
+  public static Set<String> nodesOf(ClusterState state, String serviceId, Instant now) {
+    var nodeIds = new HashSet<String>();
+    for (var task : state.tasksOfService(serviceId)) {
+      if (TaskStates.wantsToRun(task)) {
+        avoided(task, now).stream()
+            .filter(id -> !id.equals(task.getNodeId()))
+            .forEach(nodeIds::add);
+      } else if (TaskStates.hasFailed(task)
+          && !task.getMovedFrom().isEmpty()
+          && !hasRunFor(task, STABLE, Times.instant(task.getUpdatedAt()))
+          && Times.instant(task.getUpdatedAt()).plus(MEMORY).isAfter(now)) {
+        nodeIds.add(task.getNodeId());
+      }
+    }
+    return nodeIds;
+  }
+
+  /// Whether the task's predecessor has left data on the node.
+  public static boolean hasDataOn(Task task, String nodeId, Instant now) {
+    var entry = on(task, nodeId, now);
+    return entry != null && entry.getCount() == 0;
+  }
+
+  /// Returns the id of the node on which the task's slot has failed last, or null if the task has
+  /// run well since.
+  public static @Nullable String failingOn(Task task, Instant now) {
+    var record = recent(task, now);
+    return record.isEmpty() || (TaskStates.isRunning(task) && hasRunFor(task, UNPROVEN, now))
+        ? null
+        : record.getLast().getNodeId();
+  }
+
+  private static boolean hasRunFor(Task task, Duration time, Instant until) {
+    return task.hasRunningSince()
+        && !Times.instant(task.getRunningSince()).plus(time).isAfter(until);
+  }
+
+  private static @Nullable NodeFailures on(Task task, String nodeId, Instant now) {
+    return recent(task, now).stream()
+        .filter(entry -> entry.getNodeId().equals(nodeId))
+        .findFirst()
+        .orElse(null);
+  }
+
+  private static List<NodeFailures> recent(Task task, Instant now) {
+    return task.getFailuresCount() == 0
+        ? List.of()
+        : task.getFailuresList().stream()
+            .filter(entry -> Times.instant(entry.getLastAt()).plus(MEMORY).isAfter(now))
+            .toList();
+  }
+}

@@ -1,0 +1,175 @@
+package dev.skein.manager.service.update;
+
+import dev.skein.manager.plan.Plan;
+import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.schedule.RequirementsCache;
+import dev.skein.manager.plan.schedule.SuccessorTrial;
+import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.HeldCapacity;
+import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotFailures;
+import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.NodeFailures;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ClusterState;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/// Begins the next replacements of one update. It stops a task that has a node only if a node has a
+/// place for the successor, and holds that place. Lives for one planning call.
+final class SlotReplacer {
+  /// Maximum slots of a service replaced per round.
+  private static final int REPLACED_PER_ROUND = 1_000;
+
+  private final ClusterState state;
+  private final Service service;
+  private final RequirementsCache revisions;
+  private final Rollout rollout;
+  private final SuccessorTrial trial;
+  private final TaskFactory tasks;
+  private final Plan.Builder plan;
+  private final Instant now;
+  private boolean lacksPlaces;
+  private @Nullable List<NodeFailures> faultsOfNodes;
+
+  /// What keeps an update with no replacement under way from continuing.
+  ///
+  /// @param placeless number of slots whose successor has no place
+  /// @param reason says that of the first such slot; empty if there is none
+  /// @param isOverBudget whether the disruption budget keeps a slot from being replaced
+  record Obstacles(int placeless, String reason, boolean isOverBudget) {
+    static final Obstacles NONE = new Obstacles(0, "", false);
+  }
+
+  SlotReplacer(
+      ClusterState state,
+      Service service,
+      Rollout rollout,
+      SuccessorTrial trial,
+      TaskFactory tasks,
+      Plan.Builder plan,
+      Instant now) {
+    this.state = state;
+    this.service = service;
+    this.revisions = new RequirementsCache(service);
+    this.rollout = rollout;
+    this.trial = trial;
+    this.tasks = tasks;
+    this.plan = plan;
+    this.now = now;
+  }
+
+  /// Replaces as many slots as are allowed now, up to the limit of a round. This round's changes
+  /// trigger the next round.
+  Obstacles replaceNext(RolloutProgress slots) {
+    var underWay = slots.underWay(rollout);
+    var places = Math.min(REPLACED_PER_ROUND, rollout.places(slots.replaced(), underWay));
+    var budget = DisruptionBudget.of(state, service);
+    var pending = new ArrayList<SlotHistory>();
+    var begun = 0;
+    var obstacles = Obstacles.NONE;
+    for (var history : slots.outOfDate()) {
+      if (begun == places) {
+        return Obstacles.NONE;
+      }
+      var last = history.filling().getLast();
+      var found = needsPlace(history) ? find(history, service.getSpecVersion()) : null;
+      lacksPlaces |= found instanceof SuccessorTrial.NoPlace;
+      if (found instanceof SuccessorTrial.NoPlace(var reason) && !isPendingAnyway(history)) {
+        var first = obstacles.placeless() == 0 ? why(last, reason) : obstacles.reason();
+        obstacles = new Obstacles(obstacles.placeless() + 1, first, obstacles.isOverBudget());
+      } else if (found instanceof SuccessorTrial.NoPlace && HeldCapacity.isStored(state)) {
+        // Without holds, a pending task would take what the next replaced task frees.
+        pending.add(history);
+      } else if (rollout.isStartFirst() || budget.takeDown(Slot.of(last))) {
+        var successor = replace(history);
+        if (found instanceof SuccessorTrial.Place place) {
+          trial.take(place);
+          HeldCapacity.hold(state, successor, place.node().getId());
+        }
+        plan.create(successor.build());
+        begun++;
+      } else {
+        obstacles = new Obstacles(obstacles.placeless(), obstacles.reason(), true);
+      }
+    }
+    // Pending slots come last: they can't show whether the revision works, so none is a canary.
+    if (begun < places && obstacles.placeless() == 0) {
+      pending.stream()
+          .limit(Math.min(REPLACED_PER_ROUND, rollout.canariesLeft(slots.replaced() + begun)))
+          .map(history -> replace(history).setWasPending(true))
+          .forEach(successor -> plan.create(successor.build()));
+    }
+    return underWay + begun > 0 ? Obstacles.NONE : obstacles;
+  }
+
+  /// Whether [#replaceNext] has met a slot whose successor has no place.
+  boolean lacksPlaces() {
+    return lacksPlaces;
+  }
+
+  /// Whether the replacement ends a task that runs or may yet run, and that may stay.
+  private boolean needsPlace(SlotHistory history) {
+    var filling = history.filling();
+    var last = filling.getLast();
+    var node = state.node(last.getNodeId());
+    return kept(history).isEmpty()
+        && filling.stream().anyMatch(TaskStates::isLive)
+        && !Slot.of(last).isNowhere()
+        && (node == null || !revisions.isExcluded(last, node));
+  }
+
+  private SuccessorTrial.Result find(SlotHistory history, long specVersion) {
+    return ServicePorts.isAllocated(service)
+        ? trial.find(service, Slot.of(history.filling().getLast()), specVersion, history.tasks())
+        : new SuccessorTrial.NoPlace("a published port of the service is not available");
+  }
+
+  /// Whether no node has the slot's task or could take it.
+  private boolean isPendingAnyway(SlotHistory history) {
+    var filling = history.filling();
+    return filling.stream().allMatch(SlotHistory::wasNeverAssigned)
+        && find(history, filling.getLast().getSpecVersion()) instanceof SuccessorTrial.NoPlace;
+  }
+
+  private String why(Task task, String reason) {
+    return "no node can take the replacement of %s: %s"
+        .formatted(Slot.of(task).name(state, service), reason);
+  }
+
+  /// With start-first, the old task runs until the new task does.
+  private List<Task> kept(SlotHistory history) {
+    return rollout.isStartFirst()
+        ? history.filling().stream().filter(TaskStates::isRunning).limit(1).toList()
+        : List.of();
+  }
+
+  /// Stops the slot's tasks that need not wait for their successor, and returns the successor.
+  private Task.Builder replace(SlotHistory history) {
+    var filling = history.filling();
+    var kept = kept(history);
+    for (var task : filling) {
+      if (!kept.contains(task)) {
+        plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+      }
+    }
+    // Unless the old task keeps running, the new task waits until the old task has stopped.
+    var desired =
+        kept.isEmpty() && history.hasOneThatMayRun(state)
+            ? TaskState.TASK_STATE_READY
+            : TaskState.TASK_STATE_RUNNING;
+    var last = filling.getLast();
+    if (faultsOfNodes == null) {
+      faultsOfNodes = SlotFailures.faultsOfNodes(state.tasksOfService(service.getId()), now);
+    }
+    return tasks
+        .create(service, Slot.of(last), service.getSpecVersion(), desired, now)
+        .addAllFailures(faultsOfNodes);
+  }
+}

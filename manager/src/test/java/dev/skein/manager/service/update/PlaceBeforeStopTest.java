@@ -1,0 +1,316 @@
+package dev.skein.manager.service.update;
+
+import static dev.skein.manager.plan.World.replicated;
+import static dev.skein.manager.plan.World.reservations;
+import static dev.skein.model.cluster.FeatureLevels.beyond;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.plan.World;
+import dev.skein.manager.service.query.Convergence;
+import dev.skein.manager.service.query.ServiceExplanation;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeConditions;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.ConvergenceRequest;
+import dev.skein.proto.v1.ConvergenceState;
+import dev.skein.proto.v1.FailureAction;
+import dev.skein.proto.v1.NodeAilment;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeChecks;
+import dev.skein.proto.v1.NodePart;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.ServiceConvergence;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.UpdateState;
+import dev.skein.proto.v1.UpdateStatus;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/// An update stops a task only if its successor has a place. The nodes have 4 GB each.
+class PlaceBeforeStopTest {
+  private static final Duration MINUTE = Duration.ofMinutes(1);
+  private static final Duration PAST_DEADLINE = Defaults.UPDATE_PROGRESS_DEADLINE.plus(MINUTE);
+
+  private final World world = new World();
+
+  private static ServiceSpec.Builder sized(String name, long replicas, double gigabytes) {
+    var spec = replicated(name, replicas);
+    reservations(spec).setMemoryBytes((long) (gigabytes * 1e9));
+    return spec;
+  }
+
+  private static ServiceSpec.Builder on(String node, ServiceSpec.Builder spec) {
+    spec.getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.hostname==" + node);
+    return spec;
+  }
+
+  private static ServiceSpec.Builder onePerNode(ServiceSpec.Builder spec) {
+    spec.getTaskTemplateBuilder().getPlacementBuilder().setMaxReplicas(1);
+    return spec;
+  }
+
+  private void update(String name, Consumer<ServiceSpec.Builder> change) {
+    world.update(
+        name,
+        spec -> {
+          change.accept(spec);
+          return spec;
+        });
+  }
+
+  private void resize(String name, double gigabytes) {
+    update(name, spec -> reservations(spec).setMemoryBytes((long) (gigabytes * 1e9)));
+  }
+
+  private UpdateStatus status() {
+    return world.service("web").getUpdateStatus();
+  }
+
+  private List<Long> runningVersions() {
+    return world.running("web").stream().map(Task::getSpecVersion).toList();
+  }
+
+  private ServiceConvergence convergence() {
+    return Convergence.of(
+        world.state(), world.service("web"), ConvergenceRequest.getDefaultInstance(), world.now());
+  }
+
+  private static boolean isStopping(Task task) {
+    return !TaskStates.wantsToRun(task);
+  }
+
+  @Test
+  void aConstraintThatNoNodeSatisfiesLeavesTheReplicaRunningAndSaysWhy() {
+    world.nodes("a", "b").create(on("a", replicated("web", 1))).work();
+    var old = world.slot("web", 1);
+    update("web", spec -> on("b", spec));
+    world.passWorking(MINUTE);
+
+    var why =
+        "no node can take the replacement of web.1: no suitable node (scheduling constraints not"
+            + " satisfied on 2 nodes)";
+    assertThat(world.live("web")).containsExactly(old);
+    assertThat(status().getWaiting()).isEqualTo(why);
+    assertThat(convergence().getMessage()).endsWith(why);
+    assertThat(
+            ServiceExplanation.of(world.state(), world.service("web"), world.now())
+                .getSentencesList())
+        .contains("It waits, because " + why + ".");
+  }
+
+  @ParameterizedTest
+  @EnumSource(
+      names = {"FAILURE_ACTION_PAUSE", "FAILURE_ACTION_CONTINUE", "FAILURE_ACTION_ROLLBACK"})
+  void theWaitEndsAtTheProgressDeadline(FailureAction action) {
+    var spec = sized("web", 2, 1);
+    spec.getUpdateConfigBuilder().setFailureAction(action);
+    world.nodes("a").create(spec).work();
+    var old = world.live("web");
+    resize("web", 5);
+    world.passWorking(PAST_DEADLINE);
+
+    assertThat(world.live("web")).isEqualTo(old);
+    assertThat(status().getState())
+        .isEqualTo(
+            action == FailureAction.FAILURE_ACTION_ROLLBACK
+                ? UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED
+                : UpdateState.UPDATE_STATE_PAUSED);
+    assertThat(status().getMessage()).contains("web.1", "insufficient resources on 1 node");
+    assertThat(status().getWaiting()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void theUpdateContinuesAsSoonAsAnotherServiceFreesCapacity(boolean leaderChanges) {
+    world.nodes("a").create(sized("web", 1, 1)).create(sized("other", 1, 2)).work();
+    resize("web", 3);
+    world.passWorking(MINUTE);
+    assertThat(runningVersions()).containsExactly(1L);
+
+    if (leaderChanges) {
+      world.changeLeader().settle();
+    }
+    world.scale("other", 0).work();
+    assertThat(runningVersions()).containsExactly(2L);
+    assertThat(status().getWaiting()).isEmpty();
+  }
+
+  @Test
+  void whatTheOldTaskFreesCountsAndIsHeldForItsSuccessor() {
+    world.nodes("a").create(sized("web", 1, 3)).work().create(sized("large", 1, 3.5)).work();
+    world.newArgs("web", "new").workExcept(PlaceBeforeStopTest::isStopping);
+    world.changeLeader().passWorking(MINUTE);
+
+    assertThat(runningVersions()).containsExactly(2L);
+    assertThat(world.running("large")).isEmpty();
+  }
+
+  @Test
+  void theFreeCapacityThatALargerSuccessorNeedsIsHeldToo() {
+    world.nodes("a").create(sized("web", 1, 2.5)).work();
+    resize("web", 3.5);
+    world.workExcept(PlaceBeforeStopTest::isStopping);
+    world.create(sized("small", 1, 1)).create(sized("tiny", 1, 0.5));
+    world.workExcept(PlaceBeforeStopTest::isStopping);
+    assertThat(world.running("tiny")).hasSize(1);
+    assertThat(world.slot("small", 1).getStatus().getErr()).contains("capacity held");
+
+    world.work();
+    assertThat(runningVersions()).containsExactly(2L);
+  }
+
+  @Test
+  void aSuccessorDoesNotWaitForTheSlowStopOfAnotherService() {
+    world.nodes("a").create(sized("web", 1, 2)).create(sized("slow", 1, 2)).work();
+    var slow = world.slot("slow", 1).getId();
+    world.newArgs("slow", "new").workExcept(task -> task.getId().equals(slow));
+    world.newArgs("web", "new").workExcept(task -> task.getId().equals(slow));
+    assertThat(runningVersions()).containsExactly(2L);
+  }
+
+  @Test
+  void aHoldEndsWhenItsNodeNoLongerSuitsTheSuccessor() {
+    var spec = sized("web", 1, 3);
+    spec.getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.labels.ok==yes");
+    world.nodes("a").label("a", "ok", "yes").create(spec).work().create(sized("other", 1, 3));
+    world.work().newArgs("web", "new").workExcept(PlaceBeforeStopTest::isStopping);
+    world.label("a", "ok", "no").work();
+    assertThat(world.running("other")).hasSize(1);
+  }
+
+  @Test
+  void aCrashedReplicaKeepsItsCapacity() {
+    world.nodes("a").create(sized("web", 1, 3)).work().create(sized("large", 1, 3.5)).work();
+    world.fail(world.slot("web", 1)).passWorking(MINUTE);
+    assertThat(world.running("web")).hasSize(1);
+  }
+
+  @Test
+  void aReplicaThatCrashesWhileTheUpdateWaitsComesBackAsItWas() {
+    world.nodes("a").create(sized("web", 1, 1)).work();
+    resize("web", 5);
+    world.work().fail(world.slot("web", 1)).passWorking(MINUTE);
+    assertThat(runningVersions()).containsExactly(1L);
+  }
+
+  @Test
+  void replicasThatHaveAPlaceAreUpdatedWhileAnotherWaits() {
+    var spec = replicated("web", 1);
+    spec.getModeBuilder().getGlobalBuilder();
+    world.nodes("a", "b").create(spec).work();
+    world.availability("a", NodeAvailability.NODE_AVAILABILITY_PAUSE);
+    world.newArgs("web", "new").passWorking(MINUTE);
+
+    assertThat(world.on("web", "a").getSpecVersion()).isEqualTo(1);
+    assertThat(world.on("web", "b").getSpecVersion()).isEqualTo(2);
+    assertThat(status().getWaiting()).contains("web.a", "1 node not available");
+  }
+
+  @Test
+  void aNodeThatCannotStartTasksIsNoPlace() {
+    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
+    world.nodes("a", "b").create(on("a", replicated("web", 1))).work();
+    var full = NodeConditions.of(NodePart.NODE_PART_DISK, NodeAilment.NODE_AILMENT_FULL, "full");
+    var checks = NodeChecks.newBuilder().addConditions(full);
+    world.node("a", node -> node.setDescription(node.getDescriptionBuilder().setChecks(checks)));
+    world.newArgs("web", "new").settle();
+    assertThat(runningVersions()).containsExactly(1L);
+    assertThat(status().getWaiting()).contains("tasks can't start on 1 node");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"a", "b", "c"})
+  void aSlotThatWasAlreadyPendingDoesNotBlockTheRollout(String lost) {
+    var spec = onePerNode(replicated("web", 3));
+    spec.getUpdateConfigBuilder().setFailureAction(FailureAction.FAILURE_ACTION_ROLLBACK);
+    world.nodes("a", "b", "c").create(spec).work();
+    world.nodeState(lost, NodeState.NODE_STATE_DOWN).work();
+    world.afterEachPlan(_ -> assertThat(world.running("web")).isNotEmpty());
+    world.newArgs("web", "new").passWorking(MINUTE);
+
+    assertThat(runningVersions()).containsExactly(2L, 2L);
+    assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_COMPLETED);
+    assertThat(convergence().getState()).isEqualTo(ConvergenceState.CONVERGENCE_STATE_IDLE);
+    assertThat(convergence().getWantedTasks()).isEqualTo(3);
+    assertThat(convergence().getMessage()).contains("is still pending: no suitable node");
+
+    world.passWorking(PAST_DEADLINE).nodeState(lost, NodeState.NODE_STATE_READY).work();
+    assertThat(runningVersions()).containsExactly(2L, 2L, 2L);
+  }
+
+  @Test
+  void aNodeThatDiesDuringTheRolloutDoesNotBlockTheOtherSlots() {
+    world.nodes("a", "b", "c").create(onePerNode(replicated("web", 3))).work();
+    update("web", spec -> spec.getUpdateConfigBuilder().getDelayBuilder().setSeconds(10));
+    world.newArgs("web", "new").work();
+    world.nodeState(world.at("web", 2).getFirst().getNodeId(), NodeState.NODE_STATE_DOWN);
+    world.passWorking(MINUTE);
+
+    assertThat(runningVersions()).containsExactly(2L, 2L);
+    assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_COMPLETED);
+  }
+
+  @Test
+  void aPendingSlotIsNoCanary() {
+    var spec = onePerNode(replicated("web", 3));
+    spec.getUpdateConfigBuilder().setCanary(1);
+    world.nodes("a", "b").create(spec).work().newArgs("web", "new").passWorking(MINUTE);
+
+    assertThat(runningVersions()).containsExactlyInAnyOrder(1L, 2L);
+    assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_CANARY);
+  }
+
+  @Test
+  void anUpdateFailsIfNoneOfItsTasksEverRuns() {
+    world.nodes("a").create(sized("web", 2, 5)).work().newArgs("web", "new");
+    world.passWorking(PAST_DEADLINE);
+    assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_PAUSED);
+  }
+
+  @Test
+  void anUpdateFailsIfTheReplicasThatItAddsDoNotFit() {
+    world.nodes("a", "b").create(onePerNode(replicated("web", 2))).work();
+    world.newArgs("web", "new").scale("web", 3).passWorking(PAST_DEADLINE);
+
+    assertThat(runningVersions()).containsExactly(2L, 2L);
+    assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_PAUSED);
+  }
+
+  @Test
+  void parallelReplacementsKeepTheSpread() {
+    var spec = onePerNode(replicated("web", 2));
+    spec.getUpdateConfigBuilder().setParallelism(0);
+    spec.getTaskTemplateBuilder()
+        .getPlacementBuilder()
+        .addPreferencesBuilder()
+        .getSpreadBuilder()
+        .setSpreadDescriptor("node.labels.zone");
+    world.nodes("a", "b").label("a", "zone", "2").label("b", "zone", "1").create(spec).work();
+    world.nodes("c").label("c", "zone", "2").newArgs("web", "new").work();
+    assertThat(world.on("web", "b").getSpecVersion()).isEqualTo(2);
+  }
+
+  @Test
+  void olderManagersGetNoNewFieldsAndTheReplicaStillKeepsRunning() {
+    world.cluster(5).featureLevel(9);
+    world.node("a", node -> node.setManagerStatus(node.getManagerStatus()));
+    world.node("a", node -> node.setDescription(node.getDescriptionBuilder().setFeatureLevel(9)));
+    world.afterEachPlan(
+        state -> {
+          state.tasks().values().forEach(task -> assertThat(beyond(9, task)).isNull());
+          assertThat(beyond(9, world.service("web"))).isNull();
+        });
+    world.create(sized("web", 1, 3)).work().newArgs("web", "new").passWorking(MINUTE);
+    world.fail(world.running("web").getFirst()).passWorking(MINUTE);
+    resize("web", 5);
+    world.passWorking(MINUTE);
+    assertThat(runningVersions()).containsExactly(2L);
+  }
+}

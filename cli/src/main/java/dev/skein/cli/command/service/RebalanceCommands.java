@@ -60,8 +60,9 @@ public final class RebalanceCommands {
   public static Leaf swarm() {
     return Leaf.of(
             "[OPTIONS]",
-            "Spread the tasks of each service evenly across nodes. Also balance the"
-                + " total number of tasks per node, unless that would unbalance a service.")
+            "Make room for pending tasks, and spread the tasks of each service evenly across nodes."
+                + " Also balance the total number of tasks per node, unless that would unbalance a"
+                + " service.")
         .flags(
             DRY_RUN,
             MAX_MOVES,

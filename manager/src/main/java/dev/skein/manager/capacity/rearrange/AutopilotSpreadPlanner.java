@@ -43,7 +43,7 @@ public record AutopilotSpreadPlanner(IdSource ids) implements Planner {
         || now.isBefore(calmAt(state, cluster.getRearrangement(), now))) {
       return plan.build();
     }
-    var moves = SickNodes.areMost(state) ? List.<Move>of() : RebalancePlan.ofSpreads(state);
+    var moves = SickNodes.areMost(state) ? List.<Move>of() : RebalancePlan.ofSpreads(state, now);
     if (!moves.isEmpty()) {
       var purpose = RearrangementPurpose.REARRANGEMENT_PURPOSE_REBALANCE;
       var begun = Rearrangements.begun(ids.next(), purpose, moves, List.of(), 1, true, now);

@@ -2,6 +2,7 @@ package dev.skein.manager.capacity.rearrange;
 
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.NamespaceAffinity;
+import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
@@ -23,6 +24,7 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -147,6 +149,12 @@ public final class MovableTasks {
         .filter(NodeStates::isActive)
         .filter(node -> !NodeConditions.isSick(node))
         .toList();
+  }
+
+  /// Orders the targets of a task's move: the fewest tasks of its service, then the fewest tasks.
+  static Comparator<Node> leastLoaded(TrialPlacement board, Task task) {
+    return Comparator.comparingInt((Node node) -> board.tasksOf(task.getServiceId(), node.getId()))
+        .thenComparingInt(node -> board.tasks(node.getId()));
   }
 
   /// A replica's name for users, for example `web.3`.

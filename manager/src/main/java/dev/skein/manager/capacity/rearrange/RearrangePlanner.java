@@ -189,7 +189,7 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
       }
       if (came) {
         var purpose = RearrangementPurpose.REARRANGEMENT_PURPOSE_REBALANCE;
-        var moves = RebalancePlan.automatic(state);
+        var moves = RebalancePlan.automatic(state, now);
         var begun =
             Rearrangements.begun(
                 ids.next(), purpose, moves, List.of(), AUTOMATIC_MOVES_AT_ONCE, true, now);

@@ -241,12 +241,17 @@ final class RearrangeProgress {
     }
   }
 
-  /// Whether the cluster has changed so that the move would spread the service worse.
+  /// Whether the task for which the move makes room no longer waits, or the cluster has changed so
+  /// that any other move would spread the service worse.
   private boolean isPointless(Move move) {
     var service = state.service(move.getServiceId());
+    if (service != null && !move.getForTaskId().isEmpty()) {
+      var pending = state.task(move.getForTaskId());
+      return pending == null || !RoomForPending.isPending(pending);
+    }
     return service == null
         || (rearrangement.getPurpose() == RearrangementPurpose.REARRANGEMENT_PURPOSE_REBALANCE
-            && !new ServiceSpread(state, board, new VolumeBoundReplicas(state, false), service)
+            && !new ServiceSpread(state, board, MoveLimits.requested(state, false), service)
                 .isNoWorse(move.getFromNodeId(), move.getToNodeId()));
   }
 

@@ -8,17 +8,20 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PlacementStrategy;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// Plans moves that spread each service as the scheduler would now: evenly over the values of each
 /// label, outermost first, then over nodes. A plan for all services also evens out the number of
 /// tasks per node, where that spreads no service worse.
 ///
-/// Every move lowers the sum of squared counts at its level and raises none outside of it. So
-/// planning ends, and no prefix of the plan makes the spread worse. Pure; lives for one plan.
+/// The first moves [make room for pending tasks][RoomForPending], even at the cost of the spread.
+/// Every further move lowers the sum of squared counts at its level and raises none outside of it.
+/// So planning ends, and no prefix of the plan makes the spread worse. Pure; lives for one plan.
 public final class RebalancePlan {
   /// Maximum moves of one plan. Further moves need another plan.
   public static final int MOVES_MAX = 1_000;
@@ -28,35 +31,37 @@ public final class RebalancePlan {
 
   private final ClusterState state;
   private final TrialPlacement board;
-  private final VolumeBoundReplicas tied;
+  private final MoveLimits limits;
   private final List<Move> moves = new ArrayList<>();
   private final List<ServiceSpread> spreads = new ArrayList<>();
 
-  private RebalancePlan(ClusterState state, VolumeBoundReplicas tied) {
-    this.tied = tied;
+  private RebalancePlan(ClusterState state, MoveLimits limits) {
+    this.limits = limits;
     this.state = state;
     this.board = new TrialPlacement(state);
   }
 
   /// Plans the moves of one service.
   static List<Move> of(ClusterState state, Service service, boolean moveVolumes) {
-    var plan = new RebalancePlan(state, new VolumeBoundReplicas(state, moveVolumes));
+    var plan = new RebalancePlan(state, MoveLimits.requested(state, moveVolumes));
+    plan.makeRoom(each -> each.getId().equals(service.getId()));
     plan.spread(service);
     return List.copyOf(plan.moves);
   }
 
   /// Plans the moves of all services.
   static List<Move> of(ClusterState state, boolean moveVolumes) {
-    return ofAll(state, new VolumeBoundReplicas(state, moveVolumes));
+    return ofAll(state, MoveLimits.requested(state, moveVolumes));
   }
 
   /// Plans the moves of all services that Skein may make without a user's request.
-  static List<Move> automatic(ClusterState state) {
-    return ofAll(state, VolumeBoundReplicas.automatic(state));
+  static List<Move> automatic(ClusterState state, Instant now) {
+    return ofAll(state, MoveLimits.automatic(state, now));
   }
 
-  private static List<Move> ofAll(ClusterState state, VolumeBoundReplicas tied) {
-    var plan = new RebalancePlan(state, tied);
+  private static List<Move> ofAll(ClusterState state, MoveLimits limits) {
+    var plan = new RebalancePlan(state, limits);
+    plan.makeRoom(_ -> true);
     for (var service : state.services().values()) {
       plan.spread(service);
     }
@@ -65,10 +70,14 @@ public final class RebalancePlan {
   }
 
   /// Plans only the moves that spread a service better.
-  static List<Move> ofSpreads(ClusterState state) {
-    var plan = new RebalancePlan(state, VolumeBoundReplicas.automatic(state));
+  static List<Move> ofSpreads(ClusterState state, Instant now) {
+    var plan = new RebalancePlan(state, MoveLimits.automatic(state, now));
     state.services().values().forEach(plan::spread);
     return List.copyOf(plan.moves);
+  }
+
+  private void makeRoom(Predicate<Service> mayMove) {
+    moves.addAll(new RoomForPending(state, board, limits, mayMove).plan(MOVES_MAX));
   }
 
   private void spread(Service service) {
@@ -79,7 +88,7 @@ public final class RebalancePlan {
             == PlacementStrategy.PLACEMENT_STRATEGY_BINPACK) {
       return;
     }
-    var spread = new ServiceSpread(state, board, tied, service);
+    var spread = new ServiceSpread(state, board, limits, service);
     spreads.add(spread);
     for (var move = improve(spread); move != null; move = improve(spread)) {
       moves.add(move);

@@ -21,15 +21,14 @@ import org.jspecify.annotations.Nullable;
 final class ServiceSpread {
   private final ClusterState state;
   private final TrialPlacement board;
-  private final VolumeBoundReplicas tied;
+  private final MoveLimits limits;
   private final String serviceId;
   // Each node's label values followed by its id, by node id.
   private final Map<String, List<String>> paths = new TreeMap<>();
   private final Map<String, ArrayDeque<Task>> movable = new HashMap<>();
 
-  ServiceSpread(
-      ClusterState state, TrialPlacement board, VolumeBoundReplicas tied, Service service) {
-    this.tied = tied;
+  ServiceSpread(ClusterState state, TrialPlacement board, MoveLimits limits, Service service) {
+    this.limits = limits;
     this.state = state;
     this.board = board;
     this.serviceId = service.getId();
@@ -47,7 +46,7 @@ final class ServiceSpread {
     for (var task : state.tasksOfService(serviceId)) {
       if (paths.containsKey(task.getNodeId())
           && MovableTasks.isMovable(task, state)
-          && tied.obstacle(task) == null) {
+          && limits.mayLeave(task)) {
         movable.computeIfAbsent(task.getNodeId(), id -> new ArrayDeque<>()).addFirst(task);
       }
     }
@@ -101,7 +100,7 @@ final class ServiceSpread {
   private Move move(Task task, String to) {
     board.move(task, task.getNodeId(), to);
     movableOf(task.getNodeId()).remove(task);
-    return tied.move(task, to);
+    return limits.move(task, to);
   }
 
   private ArrayDeque<Task> movableOf(String nodeId) {
@@ -185,6 +184,6 @@ final class ServiceSpread {
 
   private boolean mayTake(String nodeId, Task task) {
     var node = state.node(nodeId);
-    return node != null && board.mayTake(node, task) && tied.fits(node, task);
+    return node != null && board.mayTake(node, task) && limits.mayGoTo(node, task);
   }
 }

@@ -11,6 +11,7 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.node.NodeConditions;
@@ -135,11 +136,12 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
     }
 
     private Optional<Node> target(Task task) {
+      var failed = SlotFailures.nodesOf(state, task.getServiceId(), now);
       return MovableTasks.usableNodes(state).stream()
           .filter(node -> board.mayTake(node, task))
           .min(
-              Comparator.comparingInt((Node it) -> board.tasksOf(task.getServiceId(), it.getId()))
-                  .thenComparingInt(it -> board.tasks(it.getId())));
+              Comparator.comparing((Node node) -> failed.contains(node.getId()))
+                  .thenComparing(MovableTasks.leastLoaded(board, task)));
     }
   }
 }

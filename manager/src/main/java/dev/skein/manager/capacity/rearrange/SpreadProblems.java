@@ -38,6 +38,7 @@ public final class SpreadProblems {
       var node = onlyNode(state, service);
       if (node != null
           && RebalancePlan.of(state, service, false).stream()
+              .filter(move -> move.getForTaskId().isEmpty())
               .anyMatch(move -> isOverdue(state, move, seen.now()))) {
         problems.add(problem(state, service, node));
       }

@@ -27,7 +27,7 @@ record RowJudge(Optional<Duration> outageMax, Set<String> withData) {
 
   /// Those that any absence of a node sets off.
   private static final Set<String> OF_NODE =
-      Set.of("one-replica", "one-node", "pinned", "no-restart", "no-health-check");
+      Set.of("one-replica", "one-node", "pinned", "no-capacity", "no-restart", "no-health-check");
 
   /// Those that only a long absence sets off. A failover takes longer than a stall or a cut lasts.
   /// A stack that has recovered without the node and without a person needs none.

@@ -44,12 +44,14 @@ public final class WeakPoints {
     var services = Stacks.members(state, Kinds.SERVICE, stack).values();
     var specs = services.stream().map(Service::getSpec).toList();
     var shared = new SharedVolumes(specs);
+    var capacity = new CapacityWeakPoints(state, now);
     var found = new ArrayList<WeakPoint.Builder>();
     for (var each : services) {
       if (ExaminedService.isLongRunning(state, each)) {
         var service = new ExaminedService(state, each, specs, shared);
         found.addAll(VolumeWeakPoints.of(service));
         found.addAll(PlacementWeakPoints.of(service));
+        capacity.of(service).ifPresent(found::add);
         found.addAll(TaskWeakPoints.of(service));
       }
     }

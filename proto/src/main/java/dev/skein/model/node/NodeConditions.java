@@ -45,6 +45,15 @@ public final class NodeConditions {
             && condition.getReason() == NodeAilment.NODE_AILMENT_FAILS;
   }
 
+  /// Whether the node may be unable to stop a task, and to report that it has.
+  public static boolean failsStops(Node node) {
+    return has(
+        node,
+        each ->
+            each.getType() == NodePart.NODE_PART_RUNTIME
+                || (each.getReason() == NodeAilment.NODE_AILMENT_HANGS && !each.getSecondDisk()));
+  }
+
   /// Returns the condition that the node's disk is full, or null.
   public static @Nullable NodeCondition fullDisk(Node node) {
     return acute(node).stream()

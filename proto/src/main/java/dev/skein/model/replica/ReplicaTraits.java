@@ -1,5 +1,6 @@
 package dev.skein.model.replica;
 
+import dev.skein.model.node.NodeConditions;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.service.SharedNamespaces;
@@ -8,6 +9,7 @@ import dev.skein.model.volume.DataMount;
 import dev.skein.model.volume.DataMount.Storage;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateOrder;
@@ -245,6 +247,22 @@ public final class ReplicaTraits {
           GLOBAL ->
           false;
     };
+  }
+
+  /// Whether a task whose node was down may continue although its successor has a node. Both have
+  /// run already, and only the task has the replica's local data.
+  public boolean mayReturn() {
+    var isLocal = has(Trait.LOCAL_DATA) && !has(Trait.SHARED_DATA);
+    return (isLocal ? without(Trait.SOLE_WRITER) : this).mayOverlap();
+  }
+
+  /// Returns why the replica may not leave an unhealthy node, or null if it may. If the node then
+  /// can't stop a sole writer, the replica would have neither its old task nor a new one.
+  public @Nullable String whyNotLeave(Node node) {
+    var why = whyNotMove(MoveKind.EVACUATION);
+    return why == null && mustStopFirst() && NodeConditions.failsStops(node)
+        ? describe(Trait.SOLE_WRITER) + ", and the node may be unable to stop it"
+        : why;
   }
 
   /// Whether the replica may move. The move has to respect [#mustStopFirst].

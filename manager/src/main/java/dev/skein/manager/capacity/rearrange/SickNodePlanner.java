@@ -73,7 +73,7 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
       var service = state.service(task.getServiceId());
       var isUnstarted = !task.getStatus().hasContainerStatus() && !TaskStates.isRunning(task);
       if (service == null
-          || !mayLeave(service, task, history)
+          || !mayLeave(service, task, node, history)
           || !task.equals(history.filling().getLast())
           || !(isUnstarted || NodeConditions.failsReplicas(node))) {
         return;
@@ -96,14 +96,17 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
     }
 
     /// A replica that has never run on the node has no local data there yet.
-    private boolean mayLeave(Service service, Task task, SlotHistory history) {
+    private boolean mayLeave(Service service, Task task, Node node, SlotHistory history) {
       var traits = Replicas.traits(state, service, task);
       var hasRunHere =
           history.tasks().stream()
               .filter(each -> each.getNodeId().equals(task.getNodeId()))
               .anyMatch(each -> each.hasRunningSince() || each.getStatus().hasContainerStatus());
+      var here = hasRunHere ? traits : traits.without(Trait.LOCAL_DATA);
       return ServiceStates.getsTasks(service)
-          && (hasRunHere ? traits : traits.without(Trait.LOCAL_DATA)).mayMove(MoveKind.EVACUATION);
+          && (TaskStates.isRunning(task)
+              ? here.whyNotLeave(node) == null
+              : here.mayMove(MoveKind.EVACUATION));
     }
 
     private Instant movesAt(Task task, Node node, SlotHistory history) {

@@ -10,12 +10,14 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.problem.state.ConditionCounts;
+import dev.skein.manager.service.restart.RestartPlanner;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.state.GuestSilence;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.code.MessageCodes;
 import dev.skein.model.code.ReleasedSentences;
@@ -195,7 +197,21 @@ public final class ServiceCondition {
     return status.getState() == TaskState.TASK_STATE_RUNNING
         || SlotHistory.isLost(task, state)
         || findsNoNode(task)
-        || isStalled(task);
+        || isStalled(task)
+        || waitsForWriter(task);
+  }
+
+  /// Any other task would have started by now, beside a predecessor that does not stop.
+  private boolean waitsForWriter(Task task) {
+    if (task.getDesiredState() != TaskState.TASK_STATE_READY) {
+      return false;
+    }
+    var writer = Replicas.stoppingSoleWriter(state, service, SlotHistory.of(state, Slot.of(task)));
+    return writer != null
+        && now.isAfter(
+            Times.instant(task.getCreatedAt())
+                .plus(Defaults.stopGracePeriod(revisions().of(writer).getTask()))
+                .plus(RestartPlanner.PREDECESSOR_WAIT_MAX));
   }
 
   /// A predecessor holds its ports and reservations until it has stopped.

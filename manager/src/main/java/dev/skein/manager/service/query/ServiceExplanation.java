@@ -18,7 +18,6 @@ import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.node.NodeConditions;
-import dev.skein.model.replica.ReplicaTraits.MoveKind;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Condition;
@@ -277,7 +276,7 @@ public final class ServiceExplanation {
           && task.getSlot() > 0
           && NodeConditions.failsReplicas(node)
           && isWell(task)) {
-        var why = Replicas.traits(state, service, task).whyNotMove(MoveKind.EVACUATION);
+        var why = Replicas.traits(state, service, task).whyNotLeave(node);
         if (why != null && said++ < SLOTS_MAX) {
           answer.addSentences(
               "%s stays on the unhealthy node %s, because it %s."

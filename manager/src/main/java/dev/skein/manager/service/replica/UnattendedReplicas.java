@@ -3,6 +3,7 @@ package dev.skein.manager.service.replica;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.replica.ReplicaTraits.Trait;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.Task;
@@ -41,6 +42,7 @@ public final class UnattendedReplicas {
         && (TaskStates.wantsToRun(task) || TaskStates.standsBy(task))
         && task.getStatus().getHealth().getStatus() != HealthState.HEALTH_STATE_UNHEALTHY
         && ServiceStates.getsTasks(service)
-        && Replicas.traits(state, service, task).mayOverlap();
+        // A sole writer that may not return stands by only while its successor has no node.
+        && Replicas.traits(state, service, task).without(Trait.SOLE_WRITER).mayOverlap();
   }
 }

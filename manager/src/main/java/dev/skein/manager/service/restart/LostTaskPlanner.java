@@ -123,7 +123,7 @@ public final class LostTaskPlanner implements Planner {
       var service = state.service(task.getServiceId());
       return service != null
           && ServiceStates.getsTasks(service)
-          && Replicas.traits(state, service, task).mayOverlap()
+          && Replicas.traits(state, service, task).mayReturn()
           && TaskStates.isRunning(task)
           // A stop-first update that began meanwhile would have stopped the task.
           && (isItsOwn || isMereCopy(task, successor) || UpdateStates.isStartFirst(service))

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
 import dev.skein.manager.service.query.ServiceExplanation;
+import dev.skein.manager.service.query.ServiceProblems;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.task.TaskStates;
@@ -99,9 +100,12 @@ class SoleWriterTest {
   }
 
   private World breakDiskOfA() {
-    var hangs =
-        NodeConditions.of(NodePart.NODE_PART_DISK, NodeAilment.NODE_AILMENT_HANGS, "it hangs");
-    var checks = NodeChecks.newBuilder().addConditions(hangs);
+    return breakDiskOfA(NodeAilment.NODE_AILMENT_FAILS);
+  }
+
+  private World breakDiskOfA(NodeAilment how) {
+    var broken = NodeConditions.of(NodePart.NODE_PART_DISK, how, "its disk is broken");
+    var checks = NodeChecks.newBuilder().addConditions(broken);
     return world.node(
         "a", it -> it.setDescription(it.getDescription().toBuilder().setChecks(checks)));
   }
@@ -172,10 +176,22 @@ class SoleWriterTest {
   }
 
   @Test
-  void theWaitForASoleWriterEndsWhenItsNodeIsDown() {
+  void aSoleWriterKeepsServingOnANodeThatMayBeUnableToStopIt() {
+    var old = start(db(1, NFS));
+
+    breakDiskOfA(NodeAilment.NODE_AILMENT_HANGS).passWorking(LONG);
+
+    assertThat(world.live("db")).singleElement().matches(is(old));
+    assertThat(explanation()).contains("the node may be unable to stop it");
+  }
+
+  @Test
+  void theWaitForASoleWriterBecomesAProblemAndEndsWhenItsNodeIsDown() {
     var old = start(db(1, NFS));
     breakDiskOfA();
     passWhileStuck(is(old));
+    var problem = new ServiceProblems(world.state(), world.service("db"), world.now()).ofTasks();
+    assertThat(problem.getText()).contains("to stop on node a, or for that node to go down");
 
     world.nodeState("a", NodeState.NODE_STATE_DOWN).work();
 
@@ -276,6 +292,16 @@ class SoleWriterTest {
 
     assertThat(writersMax).isOne();
     assertThat(world.work().running("db")).hasSize(1).noneMatch(is(old));
+  }
+
+  @Test
+  void aLostReplicaReturnsToTheDataOfItsBindMount() {
+    var old = start(db(1, BIND));
+    world.nodeState("a", NodeState.NODE_STATE_DOWN).work();
+
+    world.nodeState("a", NodeState.NODE_STATE_READY).passWorking(Duration.ofSeconds(5));
+
+    assertThat(world.live("db")).singleElement().matches(is(old));
   }
 
   @Test

@@ -7,6 +7,8 @@ import dev.skein.proto.v1.LossType;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /// Lists what a change takes away or exposes. Pure.
@@ -15,10 +17,18 @@ public final class ChangeReview {
 
   /// Compares the state before a change with the state after it.
   public static List<Loss> of(ClusterState before, ClusterState after) {
+    return of(before, after, Map.of());
+  }
+
+  /// Compares the states around a change that updates its services in a certain order.
+  ///
+  /// @param dependencies the names of the services that each service waits for
+  public static List<Loss> of(
+      ClusterState before, ClusterState after, Map<String, Set<String>> dependencies) {
     var changed = ChangedService.between(before, after);
     var losses = new ArrayList<>(RouteLosses.of(before, after, changed));
     changed.forEach(service -> losses.addAll(ServiceLosses.of(after, service)));
-    losses.addAll(SuccessorLosses.of(after, changed));
+    losses.addAll(SuccessorLosses.of(after, changed, dependencies));
     losses.addAll(SecretLosses.of(before, after, changed));
     var services = changed.stream().map(ChangedService::is).toList();
     Stream.concat(

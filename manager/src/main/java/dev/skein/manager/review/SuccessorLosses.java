@@ -1,6 +1,7 @@
 package dev.skein.manager.review;
 
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.plan.schedule.PlacementOrder;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.SuccessorTrial;
 import dev.skein.manager.service.reconcile.ReconcilePlanner;
@@ -10,6 +11,7 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Mode;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
@@ -18,16 +20,23 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /// Finds the running replicas that an update can't replace, because no node would take their
 /// successors. It tries out all updates of a change together, since one may make room for another.
 /// Pure.
 final class SuccessorLosses {
   /// Maximum passes over the replicas that have found no place so far.
-  private static final int PASSES_MAX = 10;
+  private static final int PASSES_MAX = 100;
 
   private final ClusterState state;
   private final SuccessorTrial trial;
@@ -39,9 +48,11 @@ final class SuccessorLosses {
     this.trial = new SuccessorTrial(after);
   }
 
-  static List<Loss> of(ClusterState after, List<ChangedService> changed) {
+  /// @param dependencies the names of the services whose updates each service's update waits for
+  static List<Loss> of(
+      ClusterState after, List<ChangedService> changed, Map<String, Set<String>> dependencies) {
     return changed.stream().anyMatch(SuccessorLosses::replacesTasks)
-        ? new SuccessorLosses(after).find(changed)
+        ? new SuccessorLosses(after).find(changed, dependencies)
         : List.of();
   }
 
@@ -54,11 +65,36 @@ final class SuccessorLosses {
         && TaskChangeRules.isNewRevision(was.getSpec(), is.getSpec());
   }
 
-  private List<Loss> find(List<ChangedService> changed) {
+  private List<Loss> find(List<ChangedService> changed, Map<String, Set<String>> dependencies) {
     var left = new LinkedHashMap<Replica, String>();
-    changed.forEach(service -> outdated(service).forEach(replica -> left.put(replica, "")));
-    for (var pass = 0; pass < PASSES_MAX && replaceSome(left); pass++) {
+    var later = new HashMap<String, ChangedService>();
+    changed.forEach(each -> later.put(each.is().getId(), each));
+    for (var pass = 0; pass < PASSES_MAX; pass++) {
+      var unfinished =
+          Stream.concat(
+                  later.values().stream().map(ChangedService::is),
+                  left.keySet().stream().map(Replica::service))
+              .filter(service -> !service.getPendingDelete())
+              .map(service -> service.getSpec().getName())
+              .collect(Collectors.toSet());
+      var due =
+          changed.stream()
+              .map(ChangedService::is)
+              .filter(service -> later.containsKey(service.getId()))
+              .filter(
+                  service ->
+                      Collections.disjoint(
+                          dependencies.getOrDefault(service.getSpec().getName(), Set.of()),
+                          unfinished))
+              .toList();
+      for (var service : PlacementOrder.ofUpdates(due, state)) {
+        outdated(Objects.requireNonNull(later.remove(service.getId())))
+            .forEach(replica -> left.put(replica, ""));
+      }
       // Each pass may use the room that the last one has freed.
+      if (!replaceSome(left) && !exchange(left) && due.isEmpty()) {
+        break;
+      }
     }
     var byService = new LinkedHashMap<String, List<Replica>>();
     for (var replica : left.keySet()) {
@@ -83,6 +119,9 @@ final class SuccessorLosses {
         trial.forget(task);
       } else if (replaces
           && DisruptionBudget.isAvailable(task, state)
+          // A node that is reconnecting refuses tasks only for a moment.
+          && node != null
+          && NodeStates.isReady(node)
           && !revisions.isUpToDate(task, node)) {
         bySlot.put(Slot.of(task), new Replica(service, task));
       }
@@ -94,25 +133,47 @@ final class SuccessorLosses {
   private boolean replaceSome(Map<Replica, String> left) {
     var before = left.size();
     for (var replica : List.copyOf(left.keySet())) {
-      var service = replica.service();
-      var slot = Slot.of(replica.task());
-      var gone = new ArrayList<>(SlotHistory.of(state, slot).tasks());
-      var isStartFirst = UpdateStates.isStartFirst(service);
-      if (isStartFirst) {
-        gone.remove(replica.task());
-      }
-      switch (trial.find(service, slot, service.getSpecVersion(), gone)) {
+      switch (trial.find(successor(replica))) {
         case SuccessorTrial.Place place -> {
-          trial.take(place);
-          if (isStartFirst) {
-            trial.forget(replica.task());
-          }
+          take(replica, place);
           left.remove(replica);
         }
         case SuccessorTrial.NoPlace(var reason) -> left.put(replica, reason);
       }
     }
     return left.size() < before;
+  }
+
+  /// Replaces one replica of each of the stop-first services that wait for each other.
+  private boolean exchange(Map<Replica, String> left) {
+    var firsts = new TreeMap<String, Replica>();
+    left.keySet().stream()
+        .filter(replica -> !UpdateStates.isStartFirst(replica.service()))
+        .forEach(replica -> firsts.putIfAbsent(replica.service().getId(), replica));
+    var places = trial.findTogether(firsts.values().stream().map(this::successor).toList());
+    for (var place : places) {
+      var replica = Objects.requireNonNull(firsts.get(place.successor().service().getId()));
+      take(replica, place);
+      left.remove(replica);
+    }
+    return !places.isEmpty();
+  }
+
+  private SuccessorTrial.Successor successor(Replica replica) {
+    var service = replica.service();
+    var slot = Slot.of(replica.task());
+    var gone = new ArrayList<>(SlotHistory.of(state, slot).tasks());
+    if (UpdateStates.isStartFirst(service)) {
+      gone.remove(replica.task());
+    }
+    return new SuccessorTrial.Successor(service, slot, service.getSpecVersion(), gone);
+  }
+
+  private void take(Replica replica, SuccessorTrial.Place place) {
+    trial.take(place);
+    if (UpdateStates.isStartFirst(replica.service())) {
+      trial.forget(replica.task());
+    }
   }
 
   private Loss loss(Replica first, int others, String reason) {

@@ -7,18 +7,23 @@ import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.route.Routes;
+import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.FieldChange;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackDefinition;
+import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
@@ -38,7 +43,11 @@ final class DeploymentReview {
     if (stored != null && stored.getHeldRoutesCount() > 0) {
       after.update(Kinds.STACK, stored.toBuilder().clearHeldRoutes().build());
     }
-    var losses = new ArrayList<>(ChangeReview.of(before, after.state()));
+    for (var running : Stacks.members(before, Kinds.SERVICE, stack.getSpec().getName()).values()) {
+      restorePorts(running, after);
+    }
+    var losses =
+        new ArrayList<>(ChangeReview.of(before, after.state(), dependencies(after.state(), stack)));
     var isRollback = Stacks.latest(stack).getRestores() > 0;
     for (var running : Stacks.members(before, Kinds.SERVICE, stack.getSpec().getName()).values()) {
       var was = running.getSpec();
@@ -52,6 +61,35 @@ final class DeploymentReview {
       }
     }
     return losses;
+  }
+
+  /// The dry run has taken the ports out of the revision that the service's tasks still run.
+  private static void restorePorts(Service running, TrialState after) throws Rejection {
+    var next = after.state().service(running.getId());
+    if (next == null || running.getSpec().getEndpointSpec().getPortsCount() == 0) {
+      return;
+    }
+    var restored = next.toBuilder();
+    for (var revision : restored.getRevisionsBuilderList()) {
+      if (revision.getVersion() == running.getSpecVersion()) {
+        revision.setEndpoint(running.getSpec().getEndpointSpec());
+      }
+    }
+    if (!restored.build().equals(next)) {
+      after.apply(List.of(ChangeSets.update(restored.build())));
+    }
+  }
+
+  private static Map<String, Set<String>> dependencies(ClusterState state, Stack stack) {
+    var dependencies = new HashMap<String, Set<String>>();
+    for (var service : Stacks.definition(state, Stacks.latest(stack)).getServicesList()) {
+      dependencies.put(
+          service.getSpec().getName(),
+          service.getDependsOnList().stream()
+              .map(Dependency::getService)
+              .collect(Collectors.toSet()));
+    }
+    return dependencies;
   }
 
   /// Returns what the rollback after a failed step takes away, as far as the channels hear of it.

@@ -10,9 +10,11 @@ import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.WeakPoint;
 import dev.skein.proto.v1.WeakPointKind;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -34,6 +36,31 @@ class StackCapacityTest extends ReviewedStack {
 
   private void replicas(String name, long count) {
     spec(name).getModeBuilder().getReplicatedBuilder().setReplicas(count);
+  }
+
+  private void hostPort(String name, int port) {
+    publish(name, port);
+    spec(name)
+        .getEndpointSpecBuilder()
+        .getPortsBuilder(0)
+        .setPublishMode(PublishMode.PUBLISH_MODE_HOST);
+  }
+
+  /// Two pairs of `vpn` and its sidecar `app`, one on each node.
+  private void deployPairs(double vpn, double app) throws Rejection {
+    for (var name : List.of("vpn", "app")) {
+      replicas(name, 2);
+      spec(name).getTaskTemplateBuilder().setRuntime("container");
+      container(name).setImage("image");
+    }
+    container("app").getNamespaceOwnersBuilder().setPid("vpn");
+    size("vpn", vpn);
+    size("app", app);
+    deployed();
+  }
+
+  private List<Task> running(String name) {
+    return world.running(service(name).getId());
   }
 
   private List<String> losses() throws Rejection {
@@ -125,6 +152,82 @@ class StackCapacityTest extends ReviewedStack {
   }
 
   @Test
+  void aDryRunKnowsThatADependentServiceFreesNothingInTime() throws Rejection {
+    size("db", 1);
+    size("web", 3);
+    pin("db", "a");
+    pin("web", "a");
+    depend("web", "db", DependencyCondition.DEPENDENCY_CONDITION_HEALTHY);
+    deployed();
+    size("db", 3);
+    size("web", 1);
+    assertThat(losses()).singleElement().asString().contains("replace db.1");
+  }
+
+  @Test
+  void twoServicesSwapTheirHostPorts() throws Rejection {
+    pin("x", "a");
+    pin("y", "a");
+    hostPort("x", 8080);
+    hostPort("y", 8081);
+    deployed();
+    hostPort("x", 8081);
+    container("y").addEnv("NEW=1");
+    assertThat(losses()).singleElement().asString().contains("host-mode port");
+
+    hostPort("y", 8080);
+    assertThat(losses()).isEmpty();
+    deployed();
+  }
+
+  @Test
+  void twoServicesSwapTheirFullNodes() throws Rejection {
+    size("x", 3);
+    size("y", 3);
+    pin("x", "a");
+    pin("y", "b");
+    deployed();
+    pin("x", "b");
+    pin("y", "a");
+    assertThat(losses()).isEmpty();
+    deployed();
+    assertThat(task("x").getNodeId()).isEqualTo("b");
+  }
+
+  @Test
+  void aTaskIsReplacedOnlyIfItsSidecarFitsBesideTheSuccessor() throws Rejection {
+    deployPairs(1, 2);
+    size("vpn", 2.5);
+    assertThat(losses()).singleElement().asString().contains("both it and its sidecars");
+
+    deploy();
+    world.passWorking(Duration.ofMinutes(1));
+    assertThat(running("app")).hasSize(2);
+  }
+
+  @Test
+  void aSidecarIsReplacedOnlyIfItsSuccessorFitsBesideItsOwnOwner() throws Rejection {
+    size("filler", 2);
+    pin("filler", "a");
+    deployPairs(1, 0.5);
+    size("app", 1.5);
+    assertThat(losses()).hasSize(1);
+
+    deploy();
+    world.passWorking(Duration.ofMinutes(1));
+    assertThat(running("app")).extracting(Task::getSpecVersion).containsExactlyInAnyOrder(1L, 2L);
+  }
+
+  @Test
+  void aNodeThatIsReconnectingCausesNoWarning() throws Rejection {
+    pin("web", "a");
+    deployed();
+    world.nodeState("a", NodeState.NODE_STATE_UNKNOWN);
+    container("web").addEnv("NEW=1");
+    assertThat(losses()).isEmpty();
+  }
+
+  @Test
   void aStartFirstUpdateNeedsRoomBesideTheOldTask() throws Rejection {
     size("web", 3);
     pin("web", "a");
@@ -173,11 +276,7 @@ class StackCapacityTest extends ReviewedStack {
     replicas("limited", 2);
     spec("limited").getTaskTemplateBuilder().getPlacementBuilder().setMaxReplicas(1);
     replicas("port", 2);
-    publish("port", 8080);
-    spec("port")
-        .getEndpointSpecBuilder()
-        .getPortsBuilder(0)
-        .setPublishMode(PublishMode.PUBLISH_MODE_HOST);
+    hostPort("port", 8080);
     deployed();
     assertThat(wouldNotFit()).isEmpty();
   }

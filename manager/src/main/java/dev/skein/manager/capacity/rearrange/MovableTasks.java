@@ -6,6 +6,7 @@ import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotData;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
@@ -137,7 +138,7 @@ public final class MovableTasks {
             ? TaskState.TASK_STATE_READY
             : TaskState.TASK_STATE_RUNNING;
     var successor = tasks.create(service, Slot.of(task), task.getSpecVersion(), desired, now);
-    return TaskFactory.withRestartsOf(task, successor)
+    return SlotData.passOn(state, service, task, TaskFactory.withRestartsOf(task, successor))
         .setNodeId(toNodeId)
         .setMovedFrom(task.getId());
   }

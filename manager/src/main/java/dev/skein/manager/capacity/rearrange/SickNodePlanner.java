@@ -11,6 +11,7 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotData;
 import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.Replicas;
@@ -99,9 +100,7 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
     private boolean mayLeave(Service service, Task task, Node node, SlotHistory history) {
       var traits = Replicas.traits(state, service, task);
       var hasRunHere =
-          history.tasks().stream()
-              .filter(each -> each.getNodeId().equals(task.getNodeId()))
-              .anyMatch(each -> each.hasRunningSince() || each.getStatus().hasContainerStatus());
+          history.tasks().stream().map(SlotData::nodeOf).anyMatch(node.getId()::equals);
       var here = hasRunHere ? traits : traits.without(Trait.LOCAL_DATA);
       return ServiceStates.getsTasks(service)
           && (TaskStates.isRunning(task)
@@ -130,7 +129,7 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
             Replicas.traits(state, service, task).mustStopFirst()
                 ? TaskState.TASK_STATE_READY
                 : task.getDesiredState();
-        var successor = tasks.successor(service, task, Slot.of(task), desired, now);
+        var successor = tasks.successor(state, service, task, Slot.of(task), desired, now);
         if (task.hasStartAfter()) {
           successor.setStartAfter(task.getStartAfter());
         }

@@ -40,11 +40,18 @@ public final class NamespaceAffinity {
 
   /// Whether a task that is to run has joined this task's namespaces.
   public static boolean isJoined(ClusterState state, Service service, Task task) {
-    return !Stacks.owner(Kinds.SERVICE, service).isEmpty()
-        && state.tasksOfNode(task.getNodeId()).stream()
+    return !joiners(state, service, task).isEmpty();
+  }
+
+  /// The tasks that are to run, and have joined this task's namespaces.
+  static List<Task> joiners(ClusterState state, Service service, Task task) {
+    return Stacks.owner(Kinds.SERVICE, service).isEmpty()
+        ? List.of()
+        : state.tasksOfNode(task.getNodeId()).stream()
             .filter(each -> each.hasNamespaceOwners() && TaskStates.isLive(each))
-            .flatMap(each -> SharedNamespaces.owners(each.getNamespaceOwners()).stream())
-            .anyMatch(task.getId()::equals);
+            .filter(
+                each -> SharedNamespaces.owners(each.getNamespaceOwners()).contains(task.getId()))
+            .toList();
   }
 
   /// @param names the services that the task's revision joins

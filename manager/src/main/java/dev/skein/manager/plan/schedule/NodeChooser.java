@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 /// Chooses nodes for the tasks of one group, and uses the nodes that a task should avoid only if no
 /// other node takes it. In the order in which they are given up, a task avoids:
 ///
-/// 1. all nodes but the one on which its predecessor has left data,
+/// 1. all nodes but the one with its local data, or the one on which its companions are to fit too,
 /// 2. nodes that a later service of its stack's deployment needs,
 /// 3. nodes on which its slot has failed repeatedly, the oldest failure first,
 /// 4. unhealthy nodes.
@@ -37,6 +37,7 @@ final class NodeChooser {
   private final Instant now;
   private final Function<Predicate<Node>, SpreadTree> trees;
   private final Predicate<Node> unhealthy;
+  private final boolean hasCompanions;
   private final Predicate<Node> needed;
   private final List<Predicate<Node>> commonSteps;
   private List<Predicate<Node>> steps;
@@ -46,6 +47,7 @@ final class NodeChooser {
   private @Nullable Map<String, Set<Slot>> crashLoops;
 
   /// @param avoidsUnhealthy false if most nodes are unhealthy
+  /// @param hasCompanions whether tasks of other services have to run on the same node
   /// @param needed tests whether one more task would take what a later service needs
   /// @param trees makes a tree without the nodes that a predicate accepts
   NodeChooser(
@@ -53,6 +55,7 @@ final class NodeChooser {
       ClusterState state,
       ClusterOccupancy occupancy,
       boolean avoidsUnhealthy,
+      boolean hasCompanions,
       Predicate<Node> needed,
       Function<Predicate<Node>, SpreadTree> trees,
       Instant now) {
@@ -62,6 +65,7 @@ final class NodeChooser {
     this.now = now;
     this.trees = trees;
     this.unhealthy = avoidsUnhealthy ? NodeConditions::isSick : _ -> false;
+    this.hasCompanions = hasCompanions;
     this.needed = needed;
     this.commonSteps = List.of(unhealthy.or(needed), unhealthy, _ -> false);
     this.steps = commonSteps;
@@ -73,7 +77,7 @@ final class NodeChooser {
   /// @param assign must take the task's room on the node in the [ClusterOccupancy]
   boolean place(Task task, Consumer<Node> assign) {
     var held = heldNode(task);
-    var own = task.getFailuresCount() == 0 ? commonSteps : stepsAfterFailures(task);
+    var own = stepsOf(task);
     // A tree does not return to a node that it has dropped, as it does when another task asks for
     // the capacity that is held for this one.
     if (!own.equals(steps)
@@ -113,13 +117,18 @@ final class NodeChooser {
     return occupancy.refusalOf(node, task, occupancy.requirementsOf(group, state)) == null;
   }
 
-  private List<Predicate<Node>> stepsAfterFailures(Task task) {
-    var own = new ArrayList<Predicate<Node>>();
-    var held = task.getHeldNodeId();
-    if (SlotFailures.hasDataOn(task, held, now)) {
-      own.add(node -> !node.getId().equals(held));
-    }
+  private List<Predicate<Node>> stepsOf(Task task) {
     var failed = SlotFailures.avoided(task, now);
+    var keepsHeld =
+        task.getDataNodeId().isEmpty() && hasCompanions && !failed.contains(task.getHeldNodeId());
+    var first = keepsHeld ? task.getHeldNodeId() : task.getDataNodeId();
+    if (first.isEmpty() && failed.isEmpty()) {
+      return commonSteps;
+    }
+    var own = new ArrayList<Predicate<Node>>();
+    if (!first.isEmpty()) {
+      own.add(node -> !node.getId().equals(first));
+    }
     for (var forgiven = 0; forgiven <= failed.size() && !failed.isEmpty(); forgiven++) {
       var rest = failed.subList(forgiven, failed.size());
       var avoided = unhealthy.or(node -> rest.contains(node.getId()) || failsOthers(node, task));

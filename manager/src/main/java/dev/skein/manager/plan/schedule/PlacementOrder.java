@@ -1,14 +1,16 @@
 package dev.skein.manager.plan.schedule;
 
 import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 
 /// Orders the groups that wait together, so that tasks with many possible nodes don't take the few
 /// nodes of other tasks: the fewest nodes with room first, and then the largest reservation.
-final class PlacementOrder {
+public final class PlacementOrder {
   /// Nodes are counted up to this number, which bounds the cost in a large cluster.
   static final int CHOICES_MAX = 64;
 
@@ -31,6 +33,22 @@ final class PlacementOrder {
         .map(group -> rank(group, state, occupancy))
         .sorted(MOST_CONSTRAINED_FIRST)
         .map(Rank::group)
+        .toList();
+  }
+
+  /// Orders services whose updates look for places at once: the fewest allowed nodes first.
+  public static List<Service> ofUpdates(List<Service> services, ClusterState state) {
+    var choices = new HashMap<String, Long>();
+    for (var service : services.size() < 2 ? List.<Service>of() : services) {
+      if (service.getSpec().getTaskTemplate().getPlacement().getConstraintsCount() > 0
+          && !service.getUpdateStatus().hasCompletedAt()) {
+        var allowed =
+            state.nodes().values().stream().filter(NodeRequirements.of(service)::constraintsHold);
+        choices.put(service.getId(), allowed.limit(CHOICES_MAX).count());
+      }
+    }
+    return services.stream()
+        .sorted(Comparator.comparing(each -> choices.getOrDefault(each.getId(), Long.MAX_VALUE)))
         .toList();
   }
 

@@ -374,6 +374,7 @@ public final class SchedulePlanner implements Planner {
           state,
           occupancy,
           ranking.shunsSick(state),
+          shared != null,
           upcoming.displacedBy(state.service(group.serviceId()), requirements),
           avoided ->
               new SpreadTree(group, state, occupancy, ranking, shared, leaving, avoided, now),

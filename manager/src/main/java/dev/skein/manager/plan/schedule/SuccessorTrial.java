@@ -21,11 +21,15 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Finds a node for the next task of a slot before that task exists, with the scheduler's rules.
 /// Made for one state; owned by one thread.
 public final class SuccessorTrial {
+  /// Maximum successors that are tried together.
+  static final int TOGETHER_MAX = 32;
+
   private final ClusterState state;
   private final TrialPlacement board;
   private final SharedVolumeAffinity affinity;
@@ -38,8 +42,22 @@ public final class SuccessorTrial {
   /// The result of a trial.
   public sealed interface Result {}
 
-  /// A node that takes the successor once the tasks in `gone` have stopped.
-  public record Place(Node node, Task successor, List<Task> gone) implements Result {}
+  /// The next task of a slot.
+  ///
+  /// @param gone the slot's tasks that end before the successor starts, oldest first
+  public record Successor(Service service, Slot slot, long specVersion, List<Task> gone) {
+    private Task task() {
+      return Task.newBuilder()
+          .setServiceId(service.getId())
+          .setSlot(slot.number())
+          .setNodeId(slot.nodeId())
+          .setSpecVersion(specVersion)
+          .build();
+    }
+  }
+
+  /// A node that takes the successor once the tasks that it replaces have stopped.
+  public record Place(Successor successor, Node node) implements Result {}
 
   /// @param reason why no node takes the successor, worded like the reason of a pending task
   public record NoPlace(String reason) implements Result {}
@@ -60,31 +78,48 @@ public final class SuccessorTrial {
     this.affinity = new SharedVolumeAffinity(state);
   }
 
-  /// Looks for a node for a task of a revision in a slot. Changes nothing.
-  ///
-  /// @param gone the slot's tasks that end before the successor starts, oldest first
-  public Result find(Service service, Slot slot, long specVersion, List<Task> gone) {
-    var successor =
-        Task.newBuilder()
-            .setServiceId(service.getId())
-            .setSlot(slot.number())
-            .setNodeId(slot.nodeId())
-            .setSpecVersion(specVersion)
-            .build();
-    var lack = AddressPlanner.lackInNewNetworks(state, service, successor);
-    if (lack != null) {
-      return new NoPlace(lack);
-    }
-    gone.forEach(board::forget);
-    var result = search(service, successor, gone);
-    gone.forEach(board::restore);
+  /// Looks for a node for a successor. Changes nothing.
+  public Result find(Successor successor) {
+    successor.gone().forEach(board::forget);
+    var result = search(successor);
+    successor.gone().forEach(board::restore);
     return result;
+  }
+
+  /// Looks for nodes for successors that each need what another's predecessor has, as when two
+  /// services swap their host ports. Changes nothing.
+  ///
+  /// @return the places of those that fit if they all replace their predecessors at once
+  public List<Place> findTogether(List<Successor> successors) {
+    var left = successors.stream().limit(TOGETHER_MAX).toList();
+    while (left.size() > 1) {
+      var gone = left.stream().flatMap(each -> each.gone().stream()).toList();
+      gone.forEach(this::forget);
+      var places = new ArrayList<Place>();
+      var assigned = new ArrayList<Task>();
+      for (var successor : left) {
+        if (search(successor) instanceof Place place) {
+          places.add(place);
+          assigned.add(board.assign(successor.task(), place.node()));
+        }
+      }
+      for (var i = 0; i < places.size(); i++) {
+        board.remove(assigned.get(i), places.get(i).node().getId());
+      }
+      gone.forEach(board::restore);
+      exhausted.clear();
+      if (places.size() == left.size()) {
+        return places;
+      }
+      left = places.stream().map(Place::successor).toList();
+    }
+    return List.of();
   }
 
   /// Makes later trials see the successor in place of the tasks that it replaces.
   public void take(Place place) {
-    place.gone().forEach(this::forget);
-    var _ = board.assign(place.successor(), place.node());
+    place.successor().gone().forEach(this::forget);
+    var _ = board.assign(place.successor().task(), place.node());
   }
 
   /// Makes later trials see a task as gone.
@@ -95,40 +130,63 @@ public final class SuccessorTrial {
     }
   }
 
-  private Result search(Service service, Task successor, List<Task> gone) {
-    var candidates = candidates(service, successor);
-    var group = ClusterOccupancy.group(successor);
+  private Result search(Successor successor) {
+    var task = successor.task();
+    var lack = AddressPlanner.lackInNewNetworks(state, successor.service(), task);
+    if (lack != null) {
+      return new NoPlace(lack);
+    }
+    var joiners =
+        successor.gone().stream()
+            .filter(TaskStates::isPlaced)
+            .flatMap(old -> NamespaceAffinity.joiners(state, successor.service(), old).stream())
+            .toList();
+    var candidates = candidates(successor.service(), task);
+    joiners.forEach(board::forget);
+    var result =
+        search(successor, candidates, Stream.concat(Stream.of(task), joiners.stream()).toList());
+    joiners.forEach(board::restore);
+    return result;
+  }
+
+  /// @param tasks the successor, and the tasks that will follow it because they join its namespaces
+  private Result search(Successor successor, Candidates candidates, List<Task> tasks) {
     var isFree = candidates.nodes().size() == state.nodes().size();
-    for (var old : gone.reversed()) {
+    var isRunning = successor.slot().tasks(state).stream().anyMatch(TaskStates::isRunning);
+    for (var old : successor.gone().reversed()) {
       var node = state.node(old.getNodeId().isEmpty() ? old.getHeldNodeId() : old.getNodeId());
       if (node != null
           && !TaskStates.isTerminal(old.getStatus().getState())
           && (isFree || candidates.nodes().contains(node))
-          && refusalOf(sheltering(node, old), successor) == null) {
-        return new Place(node, successor, gone);
+          && refusalOf(sheltering(node, old), tasks, isRunning) == null) {
+        return new Place(successor, node);
       }
     }
-    var known = isFree ? exhausted.get(group) : null;
+    var group = ClusterOccupancy.group(tasks.getFirst());
+    var isTypical = isFree && tasks.size() == 1;
+    var known = isTypical ? exhausted.get(group) : null;
     if (known != null) {
       return new NoPlace(known);
     }
-    var refusals = new FilterCounts(board.requirementsOf(successor).runtime());
+    var refusals = new FilterCounts(board.requirementsOf(tasks.getFirst()).runtime());
     Node unhealthy = null;
     for (var node : candidates.nodes()) {
-      var refusal = refusalOf(node, successor);
+      var refusal = refusalOf(node, tasks, isRunning);
       if (refusal != null) {
         refusals.add(refusal);
       } else if (NodeConditions.isSick(node)) {
         unhealthy = node;
       } else {
-        return new Place(node, successor, gone);
+        return new Place(successor, node);
       }
     }
     if (unhealthy != null) {
-      return new Place(unhealthy, successor, gone);
+      return new Place(successor, unhealthy);
     }
-    var reason = refusals.text(candidates.otherwise());
-    if (isFree) {
+    var reason =
+        refusals.text(
+            tasks.size() == 1 ? candidates.otherwise() : "no node suits both it and its sidecars");
+    if (isTypical) {
       exhausted.put(group, reason);
     }
     return new NoPlace(reason);
@@ -139,12 +197,15 @@ public final class SuccessorTrial {
     return VolumeJobs.shelters(state, node, old) ? NodeStates.asActive(node) : node;
   }
 
-  private @Nullable NodeFilter refusalOf(Node node, Task successor) {
-    var refusal = board.refusalOf(node, List.of(successor));
+  /// @param isRunning whether the slot has a running task to lose
+  private @Nullable NodeFilter refusalOf(Node node, List<Task> tasks, boolean isRunning) {
+    var refusal = board.refusalOf(node, tasks);
     if (refusal != null && refusal != NodeFilter.STARTING) {
       return refusal;
     }
-    return NodeConditions.failsStarts(node) && trustsConditions() ? NodeFilter.UNHEALTHY : null;
+    return isRunning && NodeConditions.failsStarts(node) && trustsConditions()
+        ? NodeFilter.UNHEALTHY
+        : null;
   }
 
   /// If most nodes look unhealthy, or the only one does, the update may be the remedy.
@@ -193,24 +254,20 @@ public final class SuccessorTrial {
     return new Candidates(node == null ? List.of() : List.of(node), otherwise);
   }
 
-  /// An owner that runs on no node that suits the task moves to one that suits both.
+  /// An owner on a node that does not suit the task moves to one that suits both.
   private Candidates besideOwners(
       Service service, Task task, NodeRequirements asked, List<String> owners) {
+    var names = asked.task().getContainerSpec().getNamespaceOwners();
+    var present = NamespaceAffinity.place(state, service, task, names, "", List.of()).node();
     var nodes = new ArrayList<>(state.nodes().values());
     for (var name : owners) {
       var owner = Stacks.sibling(state, service.getSpec(), name);
-      if (owner == null) {
-        continue;
+      if (owner != null) {
+        nodes.retainAll(NamespaceAffinity.suitable(state, owner, task.getSlot()));
       }
-      var suitable = NamespaceAffinity.suitable(state, owner, task.getSlot());
-      var running =
-          state.tasksOfService(owner.getId()).stream()
-              .filter(TaskStates::isPlaced)
-              .map(each -> state.node(each.getNodeId()))
-              .filter(node -> node != null && asked.constraintsHold(node))
-              .filter(NodeRequirements.of(owner)::constraintsHold)
-              .toList();
-      nodes.retainAll(running.isEmpty() ? suitable : running);
+    }
+    if (present != null && asked.constraintsHold(present) && nodes.contains(present)) {
+      nodes.retainAll(List.of(present));
     }
     return new Candidates(
         nodes,

@@ -18,8 +18,6 @@ import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.cluster.KeptDefaults;
-import dev.skein.model.replica.ReplicaTraits;
-import dev.skein.model.replica.ReplicaTraits.Trait;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.RestartPolicy;
@@ -196,7 +194,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
           history.hasOneStoppingBeside(task, state)
               ? TaskState.TASK_STATE_READY
               : TaskState.TASK_STATE_RUNNING;
-      var successor = tasks.successor(service.service(), task, slot, desired, now).build();
+      var successor = tasks.successor(state, service.service(), task, slot, desired, now).build();
       LostTaskPlanner.giveUp(state, task, successor, plan);
       plan.create(successor);
     }
@@ -217,7 +215,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
           var desired = mayStart ? TaskState.TASK_STATE_RUNNING : TaskState.TASK_STATE_READY;
           var replacement =
               tasks
-                  .successor(service.service(), task, slot, desired, now)
+                  .successor(state, service.service(), task, slot, desired, now)
                   .setRestarts(restarts)
                   .setRestartStreak(streak);
           if (task.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN
@@ -227,23 +225,18 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
           if (!delay.isZero()) {
             replacement.setStartAfter(Times.timestamp(now.plus(delay)));
           }
-          plan.create(afterEnd(task, replacement, service).build());
+          plan.create(afterEnd(task, replacement).build());
         }
       }
     }
 
     /// A restarted replica keeps its capacity, and remembers where it has failed.
-    private Task.Builder afterEnd(Task ended, Task.Builder replacement, RequirementsCache service) {
+    private Task.Builder afterEnd(Task ended, Task.Builder replacement) {
       if (!HeldCapacity.isStored(state)) {
         return replacement;
       }
-      if (ended.getSlot() > 0) {
-        var isFailure = ended.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN;
-        var traits = ReplicaTraits.of(service.service().getSpec());
-        replacement
-            .clearFailures()
-            .addAllFailures(
-                SlotFailures.after(ended, isFailure, traits.has(Trait.LOCAL_DATA), now));
+      if (ended.getSlot() > 0 && ended.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN) {
+        replacement.clearFailures().addAllFailures(SlotFailures.after(ended, now));
       }
       return HeldCapacity.hold(state, replacement, ended.getNodeId());
     }

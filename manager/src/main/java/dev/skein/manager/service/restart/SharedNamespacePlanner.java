@@ -7,6 +7,7 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.NamespaceAffinity;
 import dev.skein.manager.plan.schedule.TrialPlacement;
+import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
@@ -57,10 +58,23 @@ public final class SharedNamespacePlanner implements Planner {
       var slot = Slot.of(task);
       plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       if (SlotHistory.of(state, slot).filling().size() == 1) {
-        plan.create(tasks.successor(service, task, slot, TaskState.TASK_STATE_READY, now).build());
+        var successor =
+            tasks.successor(state, service, task, slot, TaskState.TASK_STATE_READY, now);
+        plan.create(HeldCapacity.hold(state, successor, nextNodeOfOwner(state, task)).build());
       }
     }
     return plan.build();
+  }
+
+  /// Returns the id of the node that the task's owner is going to have, or "" if that is unknown.
+  private static String nextNodeOfOwner(ClusterState state, Task task) {
+    return SharedNamespaces.owners(task.getNamespaceOwners()).stream()
+        .map(state::task)
+        .filter(Objects::nonNull)
+        .flatMap(owner -> SlotHistory.of(state, Slot.of(owner)).filling().reversed().stream())
+        .map(next -> next.getNodeId().isEmpty() ? next.getHeldNodeId() : next.getNodeId())
+        .findFirst()
+        .orElse("");
   }
 
   /// Returns the names of the task's owners, or none if the task is not to run.

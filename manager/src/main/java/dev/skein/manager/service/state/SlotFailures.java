@@ -35,22 +35,21 @@ public final class SlotFailures {
 
   private SlotFailures() {}
 
-  /// Returns the record for the successor of a task that has ended.
-  ///
-  /// @param isFailure whether the task has failed, as opposed to being stopped by its node
-  /// @param writesLocalData whether the task leaves data on its node, which its slot must not lose
-  public static List<NodeFailures> after(
-      Task ended, boolean isFailure, boolean writesLocalData, Instant now) {
-    var earlier = on(ended, ended.getNodeId(), now);
+  /// Returns the record for the successor of a task that has ended on its own.
+  public static List<NodeFailures> after(Task ended, Instant now) {
     var record = new ArrayList<>(elsewhere(ended, now));
-    var entry =
-        NodeFailures.newBuilder().setNodeId(ended.getNodeId()).setLastAt(Times.timestamp(now));
-    var hasStarted = ended.hasRunningSince() || ended.getStatus().hasContainerStatus();
-    if (writesLocalData && (hasStarted || (earlier != null && earlier.getCount() == 0))) {
-      record.add(entry.build());
-    } else if (isFailure && !hasRunFor(ended, STABLE, Times.instant(ended.getUpdatedAt()))) {
-      var count = earlier == null ? 1 : Math.min(REPEATED, earlier.getCount() + 1);
-      record.add(entry.setCount(count).build());
+    if (!hasRunFor(ended, STABLE, Times.instant(ended.getUpdatedAt()))) {
+      var earlier =
+          recent(ended, now).stream()
+              .filter(entry -> entry.getNodeId().equals(ended.getNodeId()))
+              .mapToInt(NodeFailures::getCount)
+              .sum();
+      record.add(
+          NodeFailures.newBuilder()
+              .setNodeId(ended.getNodeId())
+              .setCount(Math.min(REPEATED, earlier + 1))
+              .setLastAt(Times.timestamp(now))
+              .build());
     }
     return List.copyOf(record.subList(Math.max(0, record.size() - NODES_MAX), record.size()));
   }
@@ -105,12 +104,6 @@ public final class SlotFailures {
     return nodeIds;
   }
 
-  /// Whether the task's predecessor has left data on the node.
-  public static boolean hasDataOn(Task task, String nodeId, Instant now) {
-    var entry = on(task, nodeId, now);
-    return entry != null && entry.getCount() == 0;
-  }
-
   /// Returns the id of the node on which the task's slot has failed last, or null if the task has
   /// run well since.
   public static @Nullable String failingOn(Task task, Instant now) {
@@ -123,13 +116,6 @@ public final class SlotFailures {
   private static boolean hasRunFor(Task task, Duration time, Instant until) {
     return task.hasRunningSince()
         && !Times.instant(task.getRunningSince()).plus(time).isAfter(until);
-  }
-
-  private static @Nullable NodeFailures on(Task task, String nodeId, Instant now) {
-    return recent(task, now).stream()
-        .filter(entry -> entry.getNodeId().equals(nodeId))
-        .findFirst()
-        .orElse(null);
   }
 
   private static List<NodeFailures> recent(Task task, Instant now) {

@@ -8,6 +8,7 @@ import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotData;
 import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.task.TaskStates;
@@ -36,6 +37,7 @@ final class SlotReplacer {
   private final Plan.Builder plan;
   private final Instant now;
   private boolean lacksPlaces;
+  private SuccessorTrial.@Nullable Successor stuck;
   private @Nullable List<NodeFailures> faultsOfNodes;
 
   /// What keeps an update with no replacement under way from continuing.
@@ -82,18 +84,20 @@ final class SlotReplacer {
       var found = needsPlace(history) ? find(history, service.getSpecVersion()) : null;
       lacksPlaces |= found instanceof SuccessorTrial.NoPlace;
       if (found instanceof SuccessorTrial.NoPlace(var reason) && !isPendingAnyway(history)) {
+        if (obstacles.placeless() == 0 && budget.left() > 0 && ServicePorts.isAllocated(service)) {
+          stuck = successor(history, service.getSpecVersion());
+        }
         var first = obstacles.placeless() == 0 ? why(last, reason) : obstacles.reason();
         obstacles = new Obstacles(obstacles.placeless() + 1, first, obstacles.isOverBudget());
       } else if (found instanceof SuccessorTrial.NoPlace && HeldCapacity.isStored(state)) {
         // Without holds, a pending task would take what the next replaced task frees.
         pending.add(history);
       } else if (rollout.isStartFirst() || budget.takeDown(Slot.of(last))) {
-        var successor = replace(history);
         if (found instanceof SuccessorTrial.Place place) {
-          trial.take(place);
-          HeldCapacity.hold(state, successor, place.node().getId());
+          replaceAt(place);
+        } else {
+          plan.create(replace(history).build());
         }
-        plan.create(successor.build());
         begun++;
       } else {
         obstacles = new Obstacles(obstacles.placeless(), obstacles.reason(), true);
@@ -107,6 +111,18 @@ final class SlotReplacer {
           .forEach(successor -> plan.create(successor.build()));
     }
     return underWay + begun > 0 ? Obstacles.NONE : obstacles;
+  }
+
+  /// After [#replaceNext] has returned obstacles: the first successor that lacks only a place.
+  SuccessorTrial.@Nullable Successor stuck() {
+    return stuck;
+  }
+
+  /// Replaces a slot whose successor has a place, and holds that place.
+  void replaceAt(SuccessorTrial.Place place) {
+    trial.take(place);
+    var successor = replace(SlotHistory.of(place.successor().gone()));
+    plan.create(HeldCapacity.hold(state, successor, place.node().getId()).build());
   }
 
   /// Whether [#replaceNext] has met a slot whose successor has no place.
@@ -127,8 +143,13 @@ final class SlotReplacer {
 
   private SuccessorTrial.Result find(SlotHistory history, long specVersion) {
     return ServicePorts.isAllocated(service)
-        ? trial.find(service, Slot.of(history.filling().getLast()), specVersion, history.tasks())
+        ? trial.find(successor(history, specVersion))
         : new SuccessorTrial.NoPlace("a published port of the service is not available");
+  }
+
+  private SuccessorTrial.Successor successor(SlotHistory history, long specVersion) {
+    var slot = Slot.of(history.filling().getLast());
+    return new SuccessorTrial.Successor(service, slot, specVersion, history.tasks());
   }
 
   /// Whether no node has the slot's task or could take it.
@@ -168,8 +189,7 @@ final class SlotReplacer {
     if (faultsOfNodes == null) {
       faultsOfNodes = SlotFailures.faultsOfNodes(state.tasksOfService(service.getId()), now);
     }
-    return tasks
-        .create(service, Slot.of(last), service.getSpecVersion(), desired, now)
-        .addAllFailures(faultsOfNodes);
+    var successor = tasks.create(service, Slot.of(last), service.getSpecVersion(), desired, now);
+    return SlotData.passOn(state, service, last, successor.addAllFailures(faultsOfNodes));
   }
 }

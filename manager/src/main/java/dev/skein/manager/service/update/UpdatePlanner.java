@@ -7,6 +7,7 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.schedule.PlacementOrder;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.SuccessorTrial;
 import dev.skein.manager.plan.schedule.WaitReasons;
@@ -39,7 +40,10 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 
 /// Replaces tasks that do not run their service's current revision: a limited number at a time, in
@@ -70,15 +74,15 @@ public final class UpdatePlanner implements Planner {
       ids.addAll(waiting);
     }
     waiting.removeAll(ids);
-    for (var id : ids) {
-      var service = state.service(id);
-      if (service != null
-          && ServiceStates.getsTasks(service)
-          && !JobRuns.isJob(service)
-          && (UpdateStates.isRolling(service) || service.getRevisionsCount() > 0)) {
-        round.roll(service);
-      }
-    }
+    var services =
+        ids.stream()
+            .map(state::service)
+            .filter(Objects::nonNull)
+            .filter(service -> ServiceStates.getsTasks(service) && !JobRuns.isJob(service))
+            .filter(service -> UpdateStates.isRolling(service) || service.getRevisionsCount() > 0)
+            .toList();
+    PlacementOrder.ofUpdates(services, state).forEach(round::roll);
+    round.exchange();
     return round.plan.build();
   }
 
@@ -129,6 +133,8 @@ public final class UpdatePlanner implements Planner {
     private final Instant now;
     private final Plan.Builder plan = Plan.builder();
     private final SuccessorTrial trial;
+    // The updates that can't continue for lack of a place, by the ids of their services.
+    private final Map<String, SlotReplacer> stuck = new TreeMap<>();
 
     Round(ClusterState state, Instant now) {
       this.state = state;
@@ -167,14 +173,15 @@ public final class UpdatePlanner implements Planner {
         hold(service, slots);
       } else {
         var obstacles = replaceNext(service, slots, rollout);
-        if (!obstacles.equals(SlotReplacer.Obstacles.NONE) && isStalled(slots, rollout, begunAt)) {
+        var status = withWait(service.getUpdateStatus(), obstacles);
+        var since = status.hasWaitingSince() ? Times.instant(status.getWaitingSince()) : begunAt;
+        if (!obstacles.equals(SlotReplacer.Obstacles.NONE) && isStalled(slots, rollout, since)) {
+          stuck.remove(service.getId());
           giveUp(service, rollout, obstacles, failed.size(), slots.slotCount());
           return;
         }
-        var status = service.getUpdateStatus();
-        if (!status.getWaiting().equals(shown(obstacles))) {
-          var changed = status.toBuilder().setWaiting(shown(obstacles));
-          plan.update(service.toBuilder().setUpdateStatus(changed).build());
+        if (!status.equals(service.getUpdateStatus())) {
+          plan.update(service.toBuilder().setUpdateStatus(status).build());
         }
       }
       var changesAt = slots.changesAt();
@@ -202,8 +209,17 @@ public final class UpdatePlanner implements Planner {
       }
     }
 
-    private String shown(SlotReplacer.Obstacles obstacles) {
-      return HeldCapacity.isStored(state) ? obstacles.reason() : "";
+    /// Returns the status with the reason why the update waits for a place, and since when.
+    private UpdateStatus withWait(UpdateStatus status, SlotReplacer.Obstacles obstacles) {
+      var changed = status.toBuilder();
+      if (obstacles.placeless() == 0 || !HeldCapacity.isStored(state)) {
+        return changed.clearWaiting().clearWaitingSince().build();
+      }
+      if (!status.hasWaitingSince()
+          || RecordedWait.isImpossible(Times.instant(status.getWaitingSince()), now)) {
+        changed.setWaitingSince(Times.timestamp(now));
+      }
+      return changed.setWaiting(obstacles.reason()).build();
     }
 
     /// Returns when the update began or was resumed. If that is in the future, because a clock was
@@ -214,7 +230,8 @@ public final class UpdatePlanner implements Planner {
     }
 
     private void report(Service service, UpdateStatus.Builder status) {
-      plan.update(service.toBuilder().setUpdateStatus(status.clearWaiting()).build());
+      plan.update(
+          service.toBuilder().setUpdateStatus(status.clearWaiting().clearWaitingSince()).build());
     }
 
     private void begin(Service service, SlotReplacer.Obstacles obstacles) {
@@ -223,8 +240,8 @@ public final class UpdatePlanner implements Planner {
               .setState(UpdateState.UPDATE_STATE_UPDATING)
               .setStartedAt(Times.timestamp(now))
               .setMessage("update in progress")
-              .setWaiting(shown(obstacles));
-      plan.update(service.toBuilder().setUpdateStatus(status).build());
+              .build();
+      plan.update(service.toBuilder().setUpdateStatus(withWait(status, obstacles)).build());
     }
 
     /// Reports that the canaries run and that the user must decide.
@@ -345,7 +362,19 @@ public final class UpdatePlanner implements Planner {
       if (replacer.lacksPlaces()) {
         waiting.add(service.getId());
       }
+      if (obstacles.placeless() > 0) {
+        stuck.put(service.getId(), replacer);
+      }
       return obstacles;
+    }
+
+    /// Lets updates that wait for each other's places continue together.
+    void exchange() {
+      var successors =
+          stuck.values().stream().map(SlotReplacer::stuck).filter(Objects::nonNull).toList();
+      for (var place : trial.findTogether(successors)) {
+        Objects.requireNonNull(stuck.get(place.successor().service().getId())).replaceAt(place);
+      }
     }
 
     /// Whether the update has made no progress for so long that it would wait forever.

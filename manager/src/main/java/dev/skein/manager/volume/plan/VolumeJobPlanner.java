@@ -356,7 +356,8 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
         var service = revisions(last);
         if (isEmptied && ServiceStates.getsTasks(service.service())) {
           var successor =
-              factory.successor(service.service(), last, slot, TaskState.TASK_STATE_READY, now);
+              factory.successor(
+                  state, service.service(), last, slot, TaskState.TASK_STATE_READY, now);
           var nodeId = VolumeJobRules.changesNode(job) ? job.getTargetNodeId() : last.getNodeId();
           plan.create(HeldCapacity.hold(state, successor, nodeId).build());
         }

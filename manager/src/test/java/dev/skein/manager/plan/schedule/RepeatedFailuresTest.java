@@ -178,6 +178,20 @@ class RepeatedFailuresTest {
   }
 
   @Test
+  void neitherAnUpdateNorItsFailuresTakeAReplicaFromItsBindMount() {
+    cluster(0, "a");
+    world.create(withBindMount()).create(replicated("other", 2)).work();
+    join("b");
+    world.newArgs("web", "new").workExcept(task -> task.getSpecVersion() == 2);
+    for (var i = 0; i < 3; i++) {
+      world.report(world.slot("web", 1), TaskState.TASK_STATE_REJECTED, "no such image");
+      world.pass(Duration.ofHours(2));
+    }
+    run(10, _ -> false);
+    assertThat(nodes()).containsExactly("a");
+  }
+
+  @Test
   void aReplicaThatNeverStartedHasNoDataToStayWith() {
     cluster(0, "a", "b");
     world.create(withBindMount()).settle();

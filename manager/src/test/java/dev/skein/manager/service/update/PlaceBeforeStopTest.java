@@ -69,6 +69,12 @@ class PlaceBeforeStopTest {
     update(name, spec -> reservations(spec).setMemoryBytes((long) (gigabytes * 1e9)));
   }
 
+  private World fillDiskOfA() {
+    var full = NodeConditions.of(NodePart.NODE_PART_DISK, NodeAilment.NODE_AILMENT_FULL, "full");
+    var checks = NodeChecks.newBuilder().addConditions(full);
+    return world.node("a", it -> it.setDescription(it.getDescriptionBuilder().setChecks(checks)));
+  }
+
   private UpdateStatus status() {
     return world.service("web").getUpdateStatus();
   }
@@ -140,6 +146,33 @@ class PlaceBeforeStopTest {
     world.scale("other", 0).work();
     assertThat(runningVersions()).containsExactly(2L);
     assertThat(status().getWaiting()).isEmpty();
+  }
+
+  @Test
+  void theDeadlineCountsFromTheBeginningOfTheWait() {
+    var spec = on("a", replicated("web", 2));
+    spec.getUpdateConfigBuilder().setCanary(1);
+    world.nodes("a").create(spec).work().newArgs("web", "new").passWorking(PAST_DEADLINE);
+    world.availability("a", NodeAvailability.NODE_AVAILABILITY_PAUSE).promote("web");
+    world.passWorking(MINUTE).availability("a", NodeAvailability.NODE_AVAILABILITY_ACTIVE).work();
+    assertThat(runningVersions()).containsExactly(2L, 2L);
+  }
+
+  @Test
+  void theMostConstrainedUpdateChoosesFirst() {
+    world.nodes("a", "b", "c", "d");
+    world.create(on("c", sized("x", 1, 3))).create(on("d", sized("y", 1, 3))).work();
+    update(
+        "x",
+        spec ->
+            spec.getTaskTemplateBuilder().getPlacementBuilder().setConstraints(0, "node.id!=c"));
+    update(
+        "y",
+        spec ->
+            spec.getTaskTemplateBuilder().getPlacementBuilder().setConstraints(0, "node.id==a"));
+    world.work();
+    assertThat(world.slot("y", 1).getNodeId()).isEqualTo("a");
+    assertThat(world.slot("x", 1).getNodeId()).isNotEqualTo("c");
   }
 
   @Test
@@ -217,12 +250,17 @@ class PlaceBeforeStopTest {
   void aNodeThatCannotStartTasksIsNoPlace() {
     world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
     world.nodes("a", "b").create(on("a", replicated("web", 1))).work();
-    var full = NodeConditions.of(NodePart.NODE_PART_DISK, NodeAilment.NODE_AILMENT_FULL, "full");
-    var checks = NodeChecks.newBuilder().addConditions(full);
-    world.node("a", node -> node.setDescription(node.getDescriptionBuilder().setChecks(checks)));
-    world.newArgs("web", "new").settle();
+    fillDiskOfA().newArgs("web", "new").settle();
     assertThat(runningVersions()).containsExactly(1L);
     assertThat(status().getWaiting()).contains("tasks can't start on 1 node");
+  }
+
+  @Test
+  void anUnhealthyNodeDoesNotBlockTheUpdateOfAReplicaThatIsDown() {
+    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
+    world.nodes("a", "b").create(on("a", replicated("web", 1))).work();
+    fillDiskOfA().fail(world.slot("web", 1)).settle().newArgs("web", "new").settle();
+    assertThat(world.at("web", 2)).hasSize(1);
   }
 
   @ParameterizedTest

@@ -10,6 +10,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStateMachine;
 import dev.skein.state.ratis.OfflineRaftState;
 import dev.skein.state.seal.DataKeyFile;
+import dev.skein.state.seal.Keyring;
 import dev.skein.worker.StandaloneWorker;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -200,9 +201,19 @@ public final class DaemonFiles {
       return ClusterState.empty();
     }
     var stored = new ClusterStateMachine();
-    OfflineRaftState.readStored(
-        raft(), stored, DataKeyFile.load(keys(), identityStore.wrappingKey(), random));
+    OfflineRaftState.readStored(raft(), stored, readKeyring(random));
     return stored.state();
+  }
+
+  /// A manager's data keys.
+  ///
+  /// @throws IOException if they or their wrapping key are missing or damaged
+  public Keyring readKeyring(SecureRandom random) throws IOException {
+    if (!identityStore.hasWrappingKey()) {
+      throw new IOException(
+          wrappingKey() + " is missing: without it " + keys() + " can't be opened");
+    }
+    return DataKeyFile.load(keys(), identityStore.wrappingKey(), random);
   }
 
   /// Deletes all membership. If interrupted, the next daemon finishes the job.

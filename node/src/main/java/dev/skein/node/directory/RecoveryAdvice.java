@@ -41,7 +41,8 @@ public final class RecoveryAdvice {
           .append(id)
           .append("\n    skein swarm join-token ")
           .append(role)
-          .append("\n  Here, and then run the command that join-token printed:\n    ")
+          .append(
+              "\n  Only if those succeed: run this here, and then what join-token printed:\n    ")
           .append(removal(files))
           .append("\n    skein daemon");
     }
@@ -50,7 +51,8 @@ public final class RecoveryAdvice {
           .append(files.root())
           .append(" from a backup, or run \"skein swarm restore\" on an empty node");
       if (damage instanceof RaftStorageException storage && isOfLog(storage)) {
-        text.append(", or go on with what is left of the swarm's state:\n")
+        text.append(".\n  As a last resort, continue with what is left of the swarm's state.")
+            .append(" This gives up all changes from the damage on:\n")
             .append("    skein daemon --force-new-cluster");
       }
     }

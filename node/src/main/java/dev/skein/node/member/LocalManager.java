@@ -201,11 +201,7 @@ public final class LocalManager {
         renewer.renewNow();
       }
     }
-    if (!files.identityStore().hasWrappingKey()) {
-      throw new IOException(
-          files.wrappingKey() + " is missing: without it " + files.keys() + " can't be opened");
-    }
-    run(DataKeyFile.load(files.keys(), files.identityStore().wrappingKey(), random), List.of());
+    run(files.readKeyring(random), List.of());
   }
 
   /// Starts a new manager unless one runs, and has the Raft group add it.

@@ -350,7 +350,8 @@ public record SwarmFounder(
             .build();
     var alone = members.apply(changed, identity);
     try {
-      OfflineRaftState.forceNewCluster(files.raft(), alone.manager().raftMember());
+      OfflineRaftState.forceNewCluster(
+          files.raft(), alone.manager().raftMember(), files.readKeyring(random));
       alone.manager().startAgain();
       var manager = awaitLeader(alone);
       var state = manager.store().state();

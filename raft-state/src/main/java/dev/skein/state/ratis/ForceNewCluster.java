@@ -1,6 +1,7 @@
 package dev.skein.state.ratis;
 
 import dev.skein.common.file.DurableFile;
+import dev.skein.state.seal.Sealer;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
@@ -23,7 +24,7 @@ final class ForceNewCluster {
 
   /// Rewrites Ratis' configuration file at an index above any configuration in the log, so that it
   /// wins over those. Entries that had no quorum yet become committed.
-  static void rewrite(Path root, RaftMember self) throws IOException {
+  static void rewrite(Path root, RaftMember self, Sealer sealer) throws IOException {
     RaftDirectory directory = RaftDirectory.read(root);
     if (!directory.memberId().equals(self.id())) {
       throw new RaftStorageException(
@@ -36,7 +37,7 @@ final class ForceNewCluster {
       if (lock == null) {
         throw new RaftStorageException(root, "is in use; stop that manager first", null);
       }
-      RaftLogCheck.Contents contents = RaftLogCheck.salvage(directory);
+      RaftLogCheck.Contents contents = RaftLogCheck.salvage(directory, sealer);
       long index = Math.max(contents.lastIndex(), contents.configurationIndex() + 1);
       writeSoleMember(directory, self, contents.lastTerm(), index);
       repairBallot(directory.metadata(), contents.lastTerm());

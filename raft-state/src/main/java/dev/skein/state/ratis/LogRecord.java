@@ -1,6 +1,8 @@
 package dev.skein.state.ratis;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.zip.CRC32C;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
@@ -12,6 +14,37 @@ import org.jspecify.annotations.Nullable;
 /// @param length the entry's length as the record states it; -1 if that is no possible length
 record LogRecord(int start, int body, int length) {
   private static final int ENTRY_BYTES_MAX = 5 * 1024 * 1024;
+  private static final byte TERM_TAG = 0x08;
+  private static final byte INDEX_TAG = 0x10;
+
+  /// A record whose checksum is right, and the index of its entry.
+  record Intact(int start, long index) {}
+
+  /// Searches for the intact records from `position` on whose entries have at least this index.
+  /// Tries every position, because damage may have destroyed the lengths that lead to them.
+  static List<Intact> search(byte[] bytes, int position, long indexMin) {
+    var found = new ArrayList<Intact>();
+    int next = position;
+    while (next < bytes.length) {
+      var record = at(bytes, next);
+      var entry = record.beginsLikeAnEntry(bytes) ? record.entry(bytes) : null;
+      if (entry != null && entry.getIndex() >= indexMin) {
+        found.add(new Intact(next, entry.getIndex()));
+      }
+      next = entry == null ? next + 1 : record.end();
+    }
+    return found;
+  }
+
+  /// Whether the body begins with a term and an index, as all entries but the first do. This spares
+  /// the search a checksum at nearly every position.
+  private boolean beginsLikeAnEntry(byte[] bytes) {
+    if (body >= bytes.length || bytes[body] != TERM_TAG) {
+      return false;
+    }
+    int afterTerm = at(bytes, body + 1).body;
+    return afterTerm < bytes.length && bytes[afterTerm] == INDEX_TAG;
+  }
 
   static LogRecord at(byte[] bytes, int start) {
     long length = 0;

@@ -15,14 +15,15 @@ public final class OfflineRaftState {
   private OfflineRaftState() {}
 
   /// Recovers from a lost quorum: makes the stopped member of this directory the only one, with all
-  /// its data. Changes without a quorum become permanent. Of a damaged log, entries before the
-  /// damage are kept. The other members must never come back: wipe them and add them again under
-  /// new ids.
+  /// its data. Changes without a quorum become permanent. A damaged log ends before the damage,
+  /// and the rest goes to [RemovedLogData]. The other members must never come back: wipe them and
+  /// add them again under new ids.
   ///
   /// @throws RaftStorageException if the directory is in use or another member's, or has nothing
-  ///     usable left
-  public static void forceNewCluster(Path directory, RaftMember self) throws IOException {
-    ForceNewCluster.rewrite(directory, self);
+  ///     usable left; it is unchanged then
+  public static void forceNewCluster(Path directory, RaftMember self, Keyring keyring)
+      throws IOException {
+    ForceNewCluster.rewrite(directory, self, new Sealer(keyring, new SecureRandom()));
   }
 
   /// Whether a stopped member's directory has the files that every started member has. If not, the

@@ -130,6 +130,11 @@ record RaftDirectory(Path root, String clusterId, String memberId, List<RaftMemb
     return root.resolve("removed");
   }
 
+  /// See [RemovedLogData].
+  Path removedLogData() {
+    return root.resolve("truncated");
+  }
+
   /// Ratis' directory of this group.
   Path group() {
     return raft().resolve(groupId().toString());

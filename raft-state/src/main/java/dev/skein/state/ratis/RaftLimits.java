@@ -16,6 +16,9 @@ public final class RaftLimits {
   /// Entries handed to Ratis and not applied yet. Two keep the disk and the network busy.
   static final int ENTRIES_IN_FLIGHT_MAX = 2;
 
+  /// Most entries that Ratis writes between two syncs of the log. All releases use this value.
+  static final int UNSYNCED_ENTRIES_MAX = 128;
+
   /// Proposals waiting or in flight.
   static final int PROPOSALS_MAX = 16_384;
 

@@ -1,14 +1,13 @@
 package dev.skein.state.ratis;
 
 import dev.skein.common.file.DurableFile;
+import dev.skein.state.seal.Sealer;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -27,6 +26,9 @@ import org.slf4j.LoggerFactory;
 /// Ratis itself accepts a closed segment that lost its end, drops everything after a partial
 /// record, and starts with a gap after the snapshot. This check allows only one loss: an
 /// [UnfinishedWrite] at the end of the open segment.
+///
+/// It only plans its repairs while it reads, and makes them after every check has passed. A refused
+/// directory is therefore unchanged. [RemovedLogData] keeps what a repair removes from the log.
 final class RaftLogCheck {
   private static final Logger LOG = LoggerFactory.getLogger(RaftLogCheck.class);
   private static final byte[] HEADER = "RaftLog1".getBytes(StandardCharsets.US_ASCII);
@@ -46,32 +48,54 @@ final class RaftLogCheck {
     }
   }
 
+  /// A planned change to the log.
+  private interface Repair {
+    void make(RemovedLogData removed) throws IOException;
+  }
+
+  private final RaftDirectory directory;
+  private final SnapshotInstaller.Remains remains;
+  private final long snapshot;
+  private final long committed;
+  private final List<Repair> repairs = new ArrayList<>();
   private long last = -1;
   private long lastTerm;
   private long configuration = -1;
   // Length of the undamaged part of the segment read last.
   private int goodBytes;
 
-  private RaftLogCheck() {}
+  /// @param committed an entry that the member is known to have synced, -1 if none
+  private RaftLogCheck(RaftDirectory directory, long committed) throws IOException {
+    this.directory = directory;
+    this.committed = committed;
+    remains = SnapshotInstaller.remains(directory);
+    TermIndex latest = SnapshotFiles.latest(remains.snapshots());
+    snapshot = latest.getIndex();
+    lastTerm = latest.getTerm();
+  }
 
-  /// Cleans up an interrupted [SnapshotInstaller], checks everything, and cuts off a torn last
+  /// Checks everything. Then cleans up an interrupted [SnapshotInstaller], and removes a torn last
   /// write.
   ///
   /// @throws RaftStorageException naming the damaged or missing file
-  static Contents check(RaftDirectory directory) throws IOException {
-    SnapshotInstaller.recover(directory);
+  static Contents check(RaftDirectory directory, Sealer sealer) throws IOException {
     DurabilityMark.Values mark = DurabilityMark.read(directory.mark());
-    Contents contents = new RaftLogCheck().inspect(directory, false);
+    RaftLogCheck check = new RaftLogCheck(directory, mark.entry());
+    Contents contents = check.inspect(false);
     if (contents.lastIndex < mark.entry()) {
       throw new RaftStorageException(
           directory.current(),
           ("has the log to entry %d only, but this manager has stored entry %d: a file was removed,"
-                  + " emptied or replaced by an older copy")
+                  + " emptied or replaced by an older copy, or has lost its end")
               .formatted(contents.lastIndex, mark.entry()),
           null);
     }
     checkConfiguration(directory.current(), contents, mark);
-    checkBallot(directory.metadata(), contents, mark);
+    check.checkBallot(directory.metadata(), contents, mark);
+    // Without repairs, loading the snapshot verifies it soon enough.
+    if (!check.repairs.isEmpty() || !check.remains.isEmpty()) {
+      check.repair(sealer);
+    }
     return contents;
   }
 
@@ -97,25 +121,38 @@ final class RaftLogCheck {
 
   /// Truncates a damaged log at the damage. Accepts a missing end.
   ///
-  /// @throws RaftStorageException if nothing usable is left
-  static Contents salvage(RaftDirectory directory) throws IOException {
-    SnapshotInstaller.recover(directory);
-    Contents contents = new RaftLogCheck().inspect(directory, true);
+  /// @throws RaftStorageException if nothing usable is left; nothing is modified then
+  static Contents salvage(RaftDirectory directory, Sealer sealer) throws IOException {
+    RaftLogCheck check = new RaftLogCheck(directory, -1);
+    Contents contents = check.inspect(true);
     if (contents.lastIndex < 0) {
       throw new RaftStorageException(
           directory.group(), "holds nothing that a cluster could go on from", null);
     }
+    check.repair(sealer);
     return contents;
   }
 
-  private Contents inspect(RaftDirectory directory, boolean salvage) throws IOException {
-    TermIndex latest = SnapshotFiles.latest(directory.snapshots());
-    long snapshot = latest.getIndex();
-    lastTerm = latest.getTerm();
+  /// Verifies the snapshot, which the repairs rely on, and makes them.
+  private void repair(Sealer sealer) throws IOException {
+    SnapshotFiles.verifyLatest(remains.snapshots(), sealer);
+    remains.cleanUp();
+    RemovedLogData removed = new RemovedLogData(directory.removedLogData());
+    for (Repair repair : repairs) {
+      repair.make(removed);
+    }
+    if (!repairs.isEmpty()) {
+      DurableFile.sync(directory.current());
+    }
+  }
+
+  private Contents inspect(boolean salvage) throws IOException {
     long previousEnd = -1;
+    int firstKept = 0;
     List<Segment> segments = segments(directory.current());
     for (int i = 0; i < segments.size(); i++) {
       Segment segment = segments.get(i);
+      goodBytes = 0;
       try {
         checkHole(segment, previousEnd, snapshot);
         previousEnd = read(segment);
@@ -125,18 +162,14 @@ final class RaftLogCheck {
         }
         if (!segment.open() && segment.end <= snapshot) {
           LOG.warn("the snapshot has what is damaged: {}", damage.getMessage());
-          for (Segment covered : segments.subList(0, i + 1)) {
-            Files.deleteIfExists(covered.file);
-          }
+          segments.subList(firstKept, i + 1).forEach(this::planRemoval);
+          firstKept = i + 1;
           previousEnd = segment.end;
           continue;
         }
         LOG.warn("the log is given up from entry {} on: {}", last + 1, damage.getMessage());
-        giveUp(segment);
-        for (Segment later : segments.subList(i + 1, segments.size())) {
-          Files.delete(later.file);
-        }
-        DurableFile.sync(directory.current());
+        segments.subList(i + 1, segments.size()).reversed().forEach(this::planRemoval);
+        planGivingUp(segment);
         break;
       }
     }
@@ -158,14 +191,22 @@ final class RaftLogCheck {
     }
   }
 
-  /// Truncates a segment after its last good entry, and reopens it for new ones.
-  private void giveUp(Segment segment) throws IOException {
-    if (last < segment.start) {
-      Files.delete(segment.file);
+  private void planRemoval(Segment segment) {
+    repairs.add(removed -> removed.remove(segment.file));
+  }
+
+  /// Plans to truncate a segment after its last good entry, and to reopen it for new ones.
+  private void planGivingUp(Segment segment) {
+    int position = goodBytes;
+    if (position <= HEADER.length) {
+      planRemoval(segment);
       return;
     }
-    cut(segment.file, goodBytes, last + 1);
-    Files.move(segment.file, segment.file.resolveSibling("log_inprogress_" + segment.start));
+    repairs.add(
+        removed -> {
+          removed.truncate(segment.file, position, true);
+          Files.move(segment.file, segment.file.resolveSibling("log_inprogress_" + segment.start));
+        });
   }
 
   /// The configuration file is written when its entry is applied, so the log must reach that entry,
@@ -215,7 +256,7 @@ final class RaftLogCheck {
   /// The file may lag behind a term in which the member has not voted: Ratis does not fsync the
   /// directory then, so a power cut can leave entries of that term beside the previous file. No
   /// vote is lost, because each is durable before it counts ([VoteDurability]).
-  private static void checkBallot(Path file, Contents contents, DurabilityMark.Values mark)
+  private void checkBallot(Path file, Contents contents, DurabilityMark.Values mark)
       throws IOException {
     if (contents.lastIndex < 0 && !Files.exists(file) && mark.equals(DurabilityMark.Values.NONE)) {
       return; // It was never started.
@@ -230,7 +271,7 @@ final class RaftLogCheck {
     }
     if (ballot.term() < contents.lastTerm) {
       LOG.warn("{} is of term {}, the log of {}", file, ballot.term(), contents.lastTerm);
-      StoredVote.write(file, contents.lastTerm);
+      repairs.add(_ -> StoredVote.write(file, contents.lastTerm));
     }
   }
 
@@ -253,7 +294,6 @@ final class RaftLogCheck {
 
   /// Returns the index of the segment's last entry.
   private long read(Segment segment) throws IOException {
-    goodBytes = 0;
     byte[] bytes = Files.readAllBytes(segment.file);
     ByteBuffer in = ByteBuffer.wrap(bytes);
     if (segment.open() && UnfinishedWrite.isZero(bytes, 0, bytes.length)) {
@@ -267,22 +307,14 @@ final class RaftLogCheck {
     int position = HEADER.length;
     long next = segment.start;
     while (position < bytes.length && (segment.open() || next <= segment.end)) {
-      goodBytes = position;
       starts.add(position);
       LogRecord record = LogRecord.at(bytes, position);
       LogEntryProto entry = record.entry(bytes);
       if (entry == null || entry.getIndex() != next) {
-        if (UnfinishedWrite.isZero(bytes, position, bytes.length)) {
-          break;
-        }
-        if (!segment.open() || !UnfinishedWrite.explains(bytes, starts)) {
-          throw new RaftStorageException(
-              segment.file, "is damaged at byte " + position + ", entry " + next, null);
-        }
-        cut(segment.file, position, next);
         break;
       }
       position = record.end();
+      goodBytes = position;
       next++;
       last = entry.getIndex();
       lastTerm = Math.max(lastTerm, entry.getTerm());
@@ -290,23 +322,56 @@ final class RaftLogCheck {
         configuration = entry.getIndex();
       }
     }
-    if (!segment.open() && next <= segment.end) {
+    boolean isComplete = !segment.open() && next > segment.end;
+    if (!UnfinishedWrite.isZero(bytes, position, bytes.length)) {
+      if (isComplete) {
+        // Ratis would remove this without a copy.
+        int end = position;
+        repairs.add(removed -> removed.truncate(segment.file, end, true));
+      } else {
+        checkBadRecord(segment, bytes, starts, next);
+      }
+    } else if (!segment.open() && !isComplete) {
       throw new RaftStorageException(
           segment.file, "ends before entry " + next + " of " + segment.end, null);
     }
     return next - 1;
   }
 
-  private static void cut(Path file, int position, long entry) throws IOException {
-    LOG.warn(
-        "{}: entry {} at byte {} was being written when the machine stopped; it is dropped",
-        file,
-        entry,
-        position);
-    try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-      channel.truncate(position);
-      channel.force(true);
+  /// Plans to remove an unfinished write, and refuses any other bad record.
+  ///
+  /// @param starts the positions of the segment's records; the last one is the bad record's
+  /// @param index the entry that the bad record should hold
+  private void checkBadRecord(Segment segment, byte[] bytes, List<Integer> starts, long index)
+      throws RaftStorageException {
+    int position = starts.getLast();
+    List<LogRecord.Intact> later = LogRecord.search(bytes, position, index);
+    long lastIntact = later.stream().mapToLong(LogRecord.Intact::index).max().orElse(-1);
+    if (!segment.open()
+        || wasSynced(index, lastIntact)
+        || !UnfinishedWrite.explains(
+            bytes, starts, later.isEmpty() ? -1 : later.getFirst().start())) {
+      throw new RaftStorageException(
+          segment.file,
+          "is damaged at byte %d, entry %d".formatted(position, index)
+              + (later.isEmpty() ? "" : "; intact entries follow, up to entry " + lastIntact),
+          null);
     }
+    repairs.add(
+        removed -> {
+          LOG.warn("{}: entry {} was being written when the machine stopped", segment.file, index);
+          removed.truncate(segment.file, position, !later.isEmpty());
+        });
+  }
+
+  /// Whether a bad entry is known to have been synced, so that no unfinished write explains it.
+  private boolean wasSynced(long index, long lastIntact) {
+    if (Math.max(committed, lastIntact) <= snapshot) {
+      // A snapshot from the leader may be ahead of the synced log, and has all that would be lost.
+      return false;
+    }
+    return index <= Math.max(committed, snapshot)
+        || lastIntact - index >= RaftLimits.UNSYNCED_ENTRIES_MAX;
   }
 
   private static List<Path> list(Path directory) throws IOException {

@@ -47,6 +47,7 @@ public final class RaftNode implements AutoCloseable {
   private final LongSupplier nanoTime;
   private final LeadershipTracker leadership;
   private final GroupCommit commit;
+  private final Sealer sealer;
   private final SealedStateMachine machine;
   private final ExecutorService completions;
   private final ReadIndex reads;
@@ -87,9 +88,9 @@ public final class RaftNode implements AutoCloseable {
             this::complete,
             CompletableFuture.delayedExecutor(
                 RaftLimits.ASK_ALL_AFTER.toNanos(), TimeUnit.NANOSECONDS, Runnable::run));
+    this.sealer = new Sealer(keyring, random);
     this.machine =
-        new SealedStateMachine(
-            machine, new Sealer(keyring, random), new Notices(), config.snapshotEntries(), id);
+        new SealedStateMachine(machine, sealer, new Notices(), config.snapshotEntries(), id);
   }
 
   /// Checks the directory, loads the state and joins the group. Returns before there is a leader.
@@ -99,7 +100,7 @@ public final class RaftNode implements AutoCloseable {
   /// @throws BindException if the port is taken
   /// @throws IOException if the disk fails
   public void start() throws IOException {
-    RatisServer opened = new RatisServer(config, nanoTime, this::fail, this::wakeWatch);
+    RatisServer opened = new RatisServer(config, sealer, nanoTime, this::fail, this::wakeWatch);
     server = opened;
     RaftServer.Division started;
     try {

@@ -2,6 +2,7 @@ package dev.skein.state.ratis;
 
 import dev.skein.state.NewerStateException;
 import dev.skein.state.seal.SealException;
+import dev.skein.state.seal.Sealer;
 import java.io.IOException;
 import java.net.BindException;
 import java.util.List;
@@ -48,14 +49,18 @@ final class RatisServer implements AutoCloseable {
   ///   must not block
   /// @throws RaftStorageException if the directory's state must not be served
   RatisServer(
-      RaftConfig config, LongSupplier nanoTime, Consumer<IOException> failure, Runnable electing)
+      RaftConfig config,
+      Sealer sealer,
+      LongSupplier nanoTime,
+      Consumer<IOException> failure,
+      Runnable electing)
       throws IOException {
     RaftDialer.install();
     this.config = config;
     this.electing = electing;
     self = RaftPeerId.valueOf(config.self().id());
     directory = RaftDirectory.open(config);
-    RaftLogCheck.check(directory);
+    RaftLogCheck.check(directory, sealer);
     terms =
         new TermService(
             config.self().id(), () -> division, RatisSettings.tls(config.tls()), nanoTime);

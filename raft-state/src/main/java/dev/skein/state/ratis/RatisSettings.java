@@ -100,6 +100,8 @@ final class RatisSettings {
     // store.
     p.set(RaftServerConfigKeys.Log.LOG_METADATA_ENABLED_KEY, "false"); // Saves an entry per commit.
     p.set(RaftServerConfigKeys.Log.CORRUPTION_POLICY_KEY, "EXCEPTION");
+    // The default, but RaftLogCheck relies on it.
+    RaftServerConfigKeys.Log.setForceSyncNum(p, RaftLimits.UNSYNCED_ENTRIES_MAX);
     p.set(RaftServerConfigKeys.Log.SEGMENT_SIZE_MAX_KEY, "8MB");
     p.set(RaftServerConfigKeys.Log.PREALLOCATED_SIZE_KEY, "4MB");
     p.set(RaftServerConfigKeys.Log.Appender.BUFFER_BYTE_LIMIT_KEY, "2MB");

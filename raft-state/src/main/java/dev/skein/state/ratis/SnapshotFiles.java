@@ -17,17 +17,16 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Comparator;
-import java.util.List;
 import java.util.regex.Matcher;
 import java.util.stream.Stream;
 import org.apache.ratis.io.MD5Hash;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.FileInfo;
-import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.statemachine.SnapshotRetentionPolicy;
 import org.apache.ratis.statemachine.impl.SimpleStateMachineStorage;
 import org.apache.ratis.statemachine.impl.SingleFileSnapshotInfo;
 import org.apache.ratis.util.MD5FileUtil;
+import org.apache.ratis.util.function.CheckedConsumer;
 import org.jspecify.annotations.Nullable;
 
 /// The sealed snapshot files of a member, `snapshot.TERM_INDEX`. Ratis sends them to lagging
@@ -48,18 +47,6 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
 
   SnapshotFiles(Sealer sealer) {
     this.sealer = sealer;
-  }
-
-  @Override
-  public void init(RaftStorage storage) throws IOException {
-    Path files = storage.getStorageDir().getStateMachineDir().toPath();
-    try (Stream<Path> left = Files.list(files)) {
-      List<Path> unfinished = left.filter(f -> f.toString().endsWith(".tmp")).toList();
-      for (Path file : unfinished) {
-        Files.deleteIfExists(file);
-      }
-    }
-    super.init(storage);
   }
 
   /// Ratis asks for every entry, and would list the directory each time until there is a snapshot.
@@ -150,9 +137,26 @@ final class SnapshotFiles extends SimpleStateMachineStorage {
   /// @throws RaftStorageException if the file is damaged, incomplete or of a newer format
   static void load(Path file, long index, ReplicatedStateMachine machine, Sealer sealer)
       throws IOException {
+    read(file, sealer, in -> machine.restore(index, in));
+  }
+
+  /// Decrypts the latest snapshot in a directory, if there is one, without loading it.
+  ///
+  /// @throws RaftStorageException if the file is damaged or incomplete
+  static void verifyLatest(Path directory, Sealer sealer) throws IOException {
+    TermIndex latest = latest(directory);
+    if (latest.getIndex() >= 0) {
+      Path file = directory.resolve(getSnapshotFileName(latest.getTerm(), latest.getIndex()));
+      read(file, sealer, in -> in.transferTo(OutputStream.nullOutputStream()));
+    }
+  }
+
+  private static void read(
+      Path file, Sealer sealer, CheckedConsumer<InputStream, IOException> reader)
+      throws IOException {
     try (InputStream raw = new BufferedInputStream(Files.newInputStream(file), 128 * 1024);
         InputStream in = new SealedInputStream(raw, sealer, Sealer.Kind.SNAPSHOT)) {
-      machine.restore(index, in);
+      reader.accept(in);
       // Only the final chunk proves that nothing was cut off.
       if (in.read() >= 0) {
         throw new RaftStorageException(file, "holds more than the state it should", null);

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
@@ -62,38 +63,59 @@ final class SnapshotInstaller {
     return receipts.get();
   }
 
-  /// Cleans up a takeover that a crash interrupted. Call it before anything reads a stopped
-  /// member's directory.
+  /// What a crash has left of an installation or of a snapshot that was being written.
   ///
-  /// @throws IOException if the disk fails
-  static void recover(RaftDirectory directory) throws IOException {
-    Path group = directory.group();
-    if (!Files.isDirectory(group)) {
-      return;
+  /// @param snapshots the directory with the snapshots that the log belongs to
+  /// @param target where that directory must be
+  /// @param obsolete unfinished and superseded snapshots
+  record Remains(Path snapshots, Path target, List<Path> obsolete) {
+    boolean isEmpty() {
+      return snapshots.equals(target) && obsolete.isEmpty();
     }
-    Path snapshots = directory.snapshots();
-    List<Path> former;
-    try (Stream<Path> all = Files.list(group)) {
-      String prefix = snapshots.getFileName() + ".tmp";
-      former = all.filter(f -> f.getFileName().toString().startsWith(prefix)).toList();
+
+    /// Call it only once the snapshot and the log are known to be complete without the remains.
+    void cleanUp() throws IOException {
+      for (Path each : obsolete) {
+        FileUtils.deleteFully(each);
+      }
+      if (!snapshots.equals(target)) {
+        LOG.warn("a takeover of the leader's snapshot was interrupted; {} is put back", snapshots);
+        DurableFile.rename(snapshots, target);
+      }
     }
-    if (!Files.exists(snapshots)) {
-      if (former.isEmpty()) {
-        return; // No snapshots, or only remains in tmp/: keep those.
+  }
+
+  /// Finds the remains in a stopped member's directory. Modifies nothing.
+  static Remains remains(RaftDirectory directory) throws IOException {
+    Path target = directory.snapshots();
+    List<Path> obsolete = list(directory.group(), target.getFileName() + ".tmp*");
+    Path snapshots = target;
+    if (!Files.exists(target)) {
+      if (obsolete.isEmpty()) {
+        // No snapshots, or only remains in tmp/: keep those.
+        return new Remains(target, target, List.of());
       }
       // The crash came between the two renames: the log still belongs to the old snapshots.
       // Directory names hold clock times, so compare the log indexes of the files inside.
-      Path latest = former.getFirst();
-      for (Path each : former) {
+      snapshots = obsolete.getFirst();
+      for (Path each : obsolete) {
         long index = SnapshotFiles.latest(each).getIndex();
-        latest = index > SnapshotFiles.latest(latest).getIndex() ? each : latest;
+        snapshots = index > SnapshotFiles.latest(snapshots).getIndex() ? each : snapshots;
       }
-      LOG.warn("a takeover of the leader's snapshot was interrupted; {} is put back", latest);
-      DurableFile.rename(latest, snapshots);
+      obsolete.remove(snapshots);
     }
-    for (Path left : former) {
-      FileUtils.deleteFully(left);
+    obsolete.addAll(list(directory.group(), "tmp"));
+    obsolete.addAll(list(snapshots, "*.tmp"));
+    return new Remains(snapshots, target, obsolete);
+  }
+
+  private static List<Path> list(Path directory, String glob) throws IOException {
+    List<Path> found = new ArrayList<>();
+    if (Files.isDirectory(directory)) {
+      try (var files = Files.newDirectoryStream(directory, glob)) {
+        files.forEach(found::add);
+      }
     }
-    FileUtils.deleteFully(group.resolve("tmp"));
+    return found;
   }
 }

@@ -12,27 +12,32 @@ final class UnfinishedWrite {
 
   private UnfinishedWrite() {}
 
-  /// Whether an unfinished write explains the bad record.
+  /// Whether an unfinished write explains the bad record. Intact records may follow it, because a
+  /// disk stores the sectors of an unsynced write in any order.
   ///
   /// @param starts the positions of the segment's records; the last one is the bad record's
-  static boolean explains(byte[] bytes, List<Integer> starts) {
+  /// @param nextIntact the position of the first intact record with a later entry, -1 if none
+  static boolean explains(byte[] bytes, List<Integer> starts, int nextIntact) {
     var record = LogRecord.at(bytes, starts.getLast());
-    return isTorn(bytes, record) || isRepeated(bytes, starts, record);
+    if (nextIntact >= 0) {
+      // The record ends there at the latest, whatever its length field says.
+      return hasUnwrittenSector(bytes, record, Math.min(record.end(), nextIntact));
+    }
+    return record.end() > bytes.length
+        || hasUnwrittenSector(bytes, record, record.end())
+        || isRepeated(bytes, starts, record);
   }
 
-  /// Whether the file ends within the record, or its part of some sector is still zero.
-  private static boolean isTorn(byte[] bytes, LogRecord record) {
-    if (record.end() > bytes.length) {
-      return true;
-    }
+  /// Whether the record's part of some sector before `end` is still zero.
+  private static boolean hasUnwrittenSector(byte[] bytes, LogRecord record, int end) {
     if (!record.hasPossibleLength()) {
       return false;
     }
     int from = record.start();
-    while (from < record.end()) {
+    while (from < end) {
       int sectorEnd = Math.min(bytes.length, (from / SECTOR_BYTES + 1) * SECTOR_BYTES);
       // A length of zero means that the record's first sector itself may be unwritten.
-      int to = record.length() == 0 ? sectorEnd : Math.min(sectorEnd, record.end());
+      int to = record.length() == 0 ? sectorEnd : Math.min(sectorEnd, end);
       if (isZero(bytes, from, to)) {
         return true;
       }

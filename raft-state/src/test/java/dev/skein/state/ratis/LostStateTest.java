@@ -99,7 +99,7 @@ final class LostStateTest {
       Files.delete(find(root, "raft-meta"));
       assertThat(starts(cluster, member, root)).isFalse();
 
-      OfflineRaftState.forceNewCluster(cluster.directory("m1"), member);
+      OfflineRaftState.forceNewCluster(cluster.directory("m1"), member, cluster.keyring);
       Member back = cluster.start(member, List.of());
       cluster.put("new", "1");
       assertThat(back.machine.values()).hasSize(WRITES + 1).containsKey("a0").containsKey("new");
@@ -107,7 +107,7 @@ final class LostStateTest {
 
       Path closed = find(root, "log_0");
       damage(closed, Damage.TRUNCATED, root);
-      OfflineRaftState.forceNewCluster(cluster.directory("m1"), member);
+      OfflineRaftState.forceNewCluster(cluster.directory("m1"), member, cluster.keyring);
       Member again = cluster.start(member, List.of());
       cluster.put("newer", "1");
       assertThat(again.machine.values()).containsKey("a0").doesNotContainKey("new");

@@ -526,7 +526,8 @@ final class RaftNodeTest {
       cluster.stopAll();
       Member survivor = cluster.members.values().iterator().next();
       cluster.members.clear();
-      OfflineRaftState.forceNewCluster(cluster.directory(survivor.id.id()), survivor.id);
+      OfflineRaftState.forceNewCluster(
+          cluster.directory(survivor.id.id()), survivor.id, cluster.keyring);
       Member alone = cluster.start(survivor.id, List.of());
       cluster.put("after", "1");
       assertThat(alone.machine.values()).hasSize(31);
@@ -544,7 +545,9 @@ final class RaftNodeTest {
     try (TestCluster cluster = TestCluster.of(1, root)) {
       Member only = cluster.awaitLeader();
       assertThatThrownBy(
-              () -> OfflineRaftState.forceNewCluster(cluster.directory(only.id.id()), only.id))
+              () ->
+                  OfflineRaftState.forceNewCluster(
+                      cluster.directory(only.id.id()), only.id, cluster.keyring))
           .isInstanceOf(RaftStorageException.class)
           .hasMessageContaining("in use");
     }

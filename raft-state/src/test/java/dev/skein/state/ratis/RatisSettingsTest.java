@@ -23,6 +23,7 @@ final class RatisSettingsTest {
       RaftProperties used = RatisSettings.properties(config, RaftDirectory.open(config));
       assertThat(Log.asyncFlushEnabled(used)).isFalse();
       assertThat(Log.unsafeFlushEnabled(used)).isFalse();
+      assertThat(Log.forceSyncNum(used)).isEqualTo(RaftLimits.UNSYNCED_ENTRIES_MAX);
       assertThat(Log.corruptionPolicy(used)).isEqualTo(Log.CorruptionPolicy.EXCEPTION);
       assertThat(Read.option(used)).isEqualTo(Read.Option.LINEARIZABLE);
       // No directory may be one of the defaults, of which one is the system's temporary directory.

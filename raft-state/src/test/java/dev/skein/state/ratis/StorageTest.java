@@ -106,6 +106,7 @@ final class StorageTest {
       Member back = same.start(member, List.of(member));
       assertThat(same.put("new", "1").index()).isPositive();
       assertThat(back.machine.values()).hasSizeGreaterThan(20);
+      assertThat(root.resolve("m1/truncated")).isDirectoryContaining("glob:**log_inprogress_*");
     }
   }
 

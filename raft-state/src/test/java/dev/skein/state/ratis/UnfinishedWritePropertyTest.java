@@ -103,7 +103,9 @@ final class UnfinishedWritePropertyTest {
   }
 
   private static boolean isExplained(byte[] bytes) {
-    return UnfinishedWrite.explains(bytes, startsToTheFirstBadRecord(bytes));
+    var found = startsToTheFirstBadRecord(bytes);
+    var later = LogRecord.search(bytes, found.getLast(), found.size() - 1);
+    return UnfinishedWrite.explains(bytes, found, later.isEmpty() ? -1 : later.getFirst().start());
   }
 
   private static List<Integer> startsToTheFirstBadRecord(byte[] bytes) {

@@ -6,12 +6,16 @@ import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.directory.MembershipRecord;
 import dev.skein.node.process.SystemClock;
+import dev.skein.proto.v1.ControlGrpc;
+import dev.skein.proto.v1.GetRequest;
 import dev.skein.proto.v1.JoinRaftRequest;
 import dev.skein.proto.v1.JoinRaftResponse;
 import dev.skein.proto.v1.LeaveRaftRequest;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MembershipGrpc;
 import dev.skein.proto.v1.MembershipGrpc.MembershipBlockingStub;
+import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoteManager;
 import io.grpc.Channel;
 import io.grpc.Status;
@@ -36,6 +40,7 @@ public final class ManagerGroup {
 
   private static final Logger LOG = LoggerFactory.getLogger(ManagerGroup.class);
   private static final int CALL_SECONDS = 10;
+  private static final int ROLE_SECONDS = 3;
   private static final int ADMISSION_SECONDS = 40;
   private static final long LEAVE_AGAIN_MS = 200;
 
@@ -164,6 +169,23 @@ public final class ManagerGroup {
       }
     }
     reported = problem;
+  }
+
+  /// Whether the leader treats this node as a worker, or is about to. False without its response.
+  boolean isWorkerAtLeader() {
+    var request =
+        GetRequest.newBuilder()
+            .setKind(ObjectKind.OBJECT_KIND_NODE)
+            .setRef(record.get().getNodeId());
+    try {
+      var response =
+          ControlGrpc.newBlockingStub(any())
+              .withDeadlineAfter(ROLE_SECONDS, TimeUnit.SECONDS)
+              .get(request.build());
+      return response.getObject().getNode().getSpec().getRole() == NodeRole.NODE_ROLE_WORKER;
+    } catch (StatusRuntimeException e) {
+      return e.getStatus().getCode() == Status.Code.PERMISSION_DENIED;
+    }
   }
 
   /// Leaves the group if the other managers can be reached and agree. Otherwise the node leaves

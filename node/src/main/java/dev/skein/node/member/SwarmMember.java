@@ -38,10 +38,12 @@ import io.grpc.ClientInterceptors;
 import io.grpc.Status;
 import java.io.IOException;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -55,6 +57,7 @@ public final class SwarmMember implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(SwarmMember.class);
   private static final int STOP_SECONDS = 30;
+  private static final long DEMOTION_POLL_MS = 50;
 
   /// Receives a member's events, on any thread.
   public interface Owner {
@@ -276,6 +279,30 @@ public final class SwarmMember implements AutoCloseable {
   private boolean hasLeftGroup() {
     var node = lastSeen;
     return demoted() && node != null && !node.hasManagerStatus();
+  }
+
+  /// Completes a demotion that is under way: waits until the Raft group has removed this manager,
+  /// and then stops it and deletes its state. Doesn't wait if the node was not demoted.
+  ///
+  /// @return false if the node is demoted, but still in the group after `limit`
+  public boolean completeDemotion(Duration limit) throws IOException, InterruptedException {
+    // The command that demoted this node may return before the session reports the new role.
+    if (!demoted() && !manager.isRemoved() && !group.isWorkerAtLeader() && !demoted()) {
+      return true;
+    }
+    LOG.info("waiting until the other managers have removed this node from the Raft group");
+    var giveUpAt = SystemClock.NANOS.getAsLong() + limit.toNanos();
+    while (!hasLeftGroup() && !manager.isRemoved()) {
+      if (SystemClock.NANOS.getAsLong() - giveUpAt > 0) {
+        return !demoted();
+      }
+      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(DEMOTION_POLL_MS));
+      if (Thread.interrupted()) {
+        throw new InterruptedException();
+      }
+    }
+    manager.retire();
+    return true;
   }
 
   private boolean demoted() {

@@ -9,6 +9,7 @@ import dev.skein.proto.v1.NodeRecord;
 import dev.skein.state.ratis.RaftDialer;
 import dev.skein.worker.StandaloneWorker;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.function.BiFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -20,22 +21,36 @@ public record SwarmLeaver(
     DaemonFiles files, BiFunction<NodeRecord, NodeIdentity, SwarmMember> members) {
 
   private static final Logger LOG = LoggerFactory.getLogger(SwarmLeaver.class);
+  private static final Duration DEMOTION_WAIT = Duration.ofSeconds(20);
 
-  /// Leaves the swarm.
+  /// Leaves the swarm. A manager that was just demoted first becomes a worker.
   ///
   /// @param force whether a manager may leave too
   /// @param stop stops the running node
   /// @throws ApiException if this is a manager and `force` is false
   public void leave(SwarmMember leaving, boolean force, Runnable stop)
       throws IOException, InterruptedException {
-    var manager = leaving.manager();
-    if ((manager.running() != null || !manager.diskProblem().isEmpty()) && !force) {
-      throw new ApiException(503, whyNotLeave(leaving.group().known().size()));
+    if (isManager(leaving) && !force) {
+      if (!leaving.completeDemotion(DEMOTION_WAIT)) {
+        throw new ApiException(
+            503,
+            ("this node is demoted, but the managers have not removed it from the Raft group within"
+                    + " %d s, and may still need its vote. Check with \"skein node ls\" that the"
+                    + " other managers are reachable, and try again")
+                .formatted(DEMOTION_WAIT.toSeconds()));
+      }
+      if (isManager(leaving)) {
+        throw new ApiException(503, whyNotLeave(leaving.group().known().size()));
+      }
     }
     leaving.giveUp();
     leaving.leave();
     stop.run();
     clearUp(leaving.record());
+  }
+
+  private static boolean isManager(SwarmMember member) {
+    return member.manager().running() != null || !member.manager().diskProblem().isEmpty();
   }
 
   /// Leaves without the unlock key, and so without telling the other managers.

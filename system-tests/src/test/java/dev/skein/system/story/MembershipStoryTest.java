@@ -15,6 +15,8 @@ import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
@@ -298,5 +300,33 @@ final class MembershipStoryTest {
     n5.cli().ok("swarm", "leave", "--force");
     CLUSTER.join(n5, leader, "worker");
     CLUSTER.awaitReady(5, 3);
+  }
+
+  @Test
+  @Order(15)
+  void aManagerLeavesDirectlyAfterItsDemotion() throws Exception {
+    var follower = CLUSTER.follower();
+    var leader = CLUSTER.leader();
+    leader.cli().ok("node", "demote", follower.name());
+    assertThat(follower.cli().ok("swarm", "leave")).isEqualTo("Node left the swarm.");
+
+    // The last manager needs this one's vote to remove it from the Raft group.
+    var last =
+        Stream.of(n1, n2, n3)
+            .filter(node -> node != leader && node != follower)
+            .findFirst()
+            .orElseThrow();
+    last.cli().ok("node", "demote", "--detach", leader.name());
+    assertThat(leader.cli().ok("swarm", "leave")).isEqualTo("Node left the swarm.");
+
+    Await.soon(
+        "the last manager leads alone",
+        () ->
+            assertThat(last.cli().ok("node", "ls", "--format", "{{.ManagerStatus}}").strip())
+                .isEqualTo("Leader"));
+    for (var left : List.of(follower, leader)) {
+      assertThat(left.data().resolve("raft")).doesNotExist();
+      assertThat(left.logTail()).doesNotContain("without the other managers' consent");
+    }
   }
 }

@@ -534,12 +534,16 @@ public final class WorkerNode implements AutoCloseable {
   ///
   /// @return false if some are left
   public boolean shutDown() throws InterruptedException {
-    var present = takeover.join(TAKEOVER_PATIENCE) ? agent.present() : null;
-    if (present == null) {
-      return false;
-    }
     // The whole cluster may shut down, and a task must not be frozen while it stops.
     volumes.leases().prepareStop();
+    var present = takeover.join(TAKEOVER_PATIENCE) ? agent.present() : null;
+    var ended = present != null && endTasks(present);
+    // Tasks on other nodes may have no other source of leases while this machine is off.
+    volumes.leases().awaitLongGrants();
+    return ended;
+  }
+
+  private boolean endTasks(Agent present) throws InterruptedException {
     var oneOffs = Thread.ofVirtual().name("one-off-stop").start(engine::stopAll);
     var ended = present.shutDown();
     oneOffs.join();

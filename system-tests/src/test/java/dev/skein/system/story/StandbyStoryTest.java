@@ -278,6 +278,26 @@ final class StandbyStoryTest {
 
   @Test
   @Order(8)
+  void theDatabaseKeepsWritingWhileTheManagerIsDownAndTheStandbyNodeReboots() throws Exception {
+    var manager = lab.node("m1");
+    manager.kill();
+    var daemon = second.daemon().orElseThrow();
+    assertThat(second.machine().announceShutdown()).isTrue();
+    daemon.destroy();
+    daemon.onExit().join();
+
+    var end = Instant.now().plus(StandbySettings.TAKEOVER_WAIT).getEpochSecond();
+    Await.soon(
+        "the database outlasts a short lease",
+        () -> assertThat(time(rows(first).getLast())).isGreaterThan(end));
+
+    manager.start();
+    second.start();
+    Standbys.awaitCaughtUp(cli, VOLUME, second.name());
+  }
+
+  @Test
+  @Order(9)
   void aMoveRepairsADamagedStandbyBeforeItStopsTheTask() throws Exception {
     var table = first.data().resolve("volumes/" + VOLUME + "/_data/table");
     Files.writeString(table, "the owner's bytes");
@@ -305,7 +325,7 @@ final class StandbyStoryTest {
   }
 
   @Test
-  @Order(9)
+  @Order(10)
   void aVolumeOnASecondDiskMovesAndABindIsBackedUp() throws Exception {
     Files.createDirectory(disk.resolve("skein-volumes"));
     var bound = Files.createDirectory(disk.resolve("srv"));
@@ -340,7 +360,7 @@ final class StandbyStoryTest {
   }
 
   @Test
-  @Order(10)
+  @Order(11)
   void removingTheStackEndsItsTaskAndKeepsTheData() throws Exception {
     skein("stack rm shop");
 

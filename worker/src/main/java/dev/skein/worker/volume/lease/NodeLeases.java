@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -83,16 +84,29 @@ public final class NodeLeases implements StandbyLeases, AutoCloseable {
 
   /// Waits until the long leases of [#prepareStop] are in force, or can't be had.
   public void awaitLongLeases() {
-    var end = now() + EXTENSION_WAIT.toMillis();
-    while (now() < end && !(grantor.mayStop() && holder.unextended().isEmpty())) {
-      LockSupport.parkNanos(POLL.toNanos());
-    }
+    await(() -> grantor.mayStop() && holder.unextended().isEmpty());
     var lacking = holder.unextended();
     if (!lacking.isEmpty()) {
       LOG.warn(
           "nobody has granted a long lease for volume {}: its tasks are frozen unless a daemon is"
               + " back in a few seconds",
           String.join(", ", lacking));
+    }
+  }
+
+  /// Like [#awaitLongLeases], but only for the leases that this node grants: its own tasks have
+  /// ended.
+  public void awaitLongGrants() {
+    if (!grantor.mayStop()) {
+      LOG.info("waiting until the primary nodes of this node's standbys have extended leases");
+      await(grantor::mayStop);
+    }
+  }
+
+  private static void await(BooleanSupplier isDone) {
+    var end = now() + EXTENSION_WAIT.toMillis();
+    while (now() < end && !isDone.getAsBoolean()) {
+      LockSupport.parkNanos(POLL.toNanos());
     }
   }
 

@@ -272,7 +272,7 @@ public final class LeaderChannel extends Channel {
       var refused =
           !method.isSafe() && request instanceof Message change ? refusal.apply(change) : null;
       if (refused != null) {
-        close(refused, new Metadata());
+        close(isInDoubt ? inDoubt(refused) : refused, new Metadata());
         return;
       }
       var sent = new Metadata();
@@ -350,11 +350,13 @@ public final class LeaderChannel extends Channel {
 
     /// Whether a leader has said what became of a change that was in doubt. A method that can't
     /// answer from a receipt may refuse its repetition for the very reason that the change was
-    /// made.
+    /// made. So may access control, which comes before the receipt: the change may have revoked the
+    /// caller's token, or demoted its node.
     private boolean settles(Status status) {
       return switch (status.getCode()) {
         case OK -> true;
         case UNAVAILABLE, DEADLINE_EXCEEDED, UNKNOWN, INTERNAL, CANCELLED -> false;
+        case UNAUTHENTICATED, PERMISSION_DENIED -> false;
         default -> ChangeId.isReplayed(method);
       };
     }

@@ -3,6 +3,7 @@ package dev.skein.manager.control;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.access.token.TokenService;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.admission.Specs;
@@ -15,14 +16,19 @@ import dev.skein.manager.rpc.LeaderChannel;
 import dev.skein.manager.rpc.LeaderLocator;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.manager.volume.session.VolumeQueries;
+import dev.skein.model.access.Principals;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.CreateServiceResponse;
 import dev.skein.proto.v1.DeployStackRequest;
+import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RemoveServiceRequest;
+import dev.skein.proto.v1.RemoveTokenRequest;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StackChange;
+import dev.skein.proto.v1.Token;
+import dev.skein.proto.v1.TokensGrpc;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.IdSource;
 import dev.skein.state.InMemoryStore;
@@ -48,6 +54,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -63,6 +70,7 @@ class RepeatedChangeTest {
   private final IdSource ids = new IdSource(new SecureRandom());
   private final AtomicInteger attempts = new AtomicInteger();
   private volatile boolean commitsFirst = true;
+  private volatile @Nullable Status refusalOfRepetitions;
   private Server server;
   private ManagedChannel channel;
   private ControlGrpc.ControlBlockingStub client;
@@ -73,10 +81,11 @@ class RepeatedChangeTest {
     store.commit(ChangeSets.of(NOW, ChangeSets.create(cluster)));
     var clock = InstantSource.fixed(NOW);
     var admission = new Admission(List::of, new SecureRandom());
+    var mutations = new MutationExecutor(store, admission, clock, threads);
     var service =
         new ControlService(
             store,
-            new MutationExecutor(store, admission, clock, threads),
+            mutations,
             List::of,
             _ -> CompletableFuture.allOf(),
             new EventLog(store, clock),
@@ -93,6 +102,7 @@ class RepeatedChangeTest {
         InProcessServerBuilder.forName(name)
             .executor(threads)
             .addService(service)
+            .addService(new TokenService(store, mutations, new SecureRandom(), clock))
             .intercept(ChangeId.reading())
             .intercept(CallerInterceptor.forLocalCalls("m1").resolving(store, clock))
             .intercept(new LostAnswers())
@@ -101,7 +111,10 @@ class RepeatedChangeTest {
     channel = InProcessChannelBuilder.forName(name).executor(threads).build();
     var leader =
         new LeaderChannel(
-            new LeaderLocator(() -> channel), _ -> null, threads, () -> System.nanoTime() / 20);
+            new LeaderLocator(() -> channel),
+            _ -> attempts.get() > 0 ? refusalOfRepetitions : null,
+            threads,
+            () -> System.nanoTime() / 20);
     leader.identifyChanges(store::state, ids::next);
     client = ControlGrpc.newBlockingStub(leader);
   }
@@ -171,6 +184,36 @@ class RepeatedChangeTest {
     var _ = create("web");
 
     assertThatThrownBy(() -> create("web")).hasMessageContaining("ALREADY_EXISTS");
+  }
+
+  @Test
+  void revokingTheCallersOwnTokenIsNotReportedAsRefused() {
+    var id = ids.next();
+    store.commit(
+        ChangeSets.of(
+            NOW,
+            ChangeSets.create(Kinds.TOKEN, Token.newBuilder().setId(id).setUser("a").build())));
+    var caller = Principal.newBuilder().setUser("a").setTokenId(id).build();
+    var tokens =
+        TokensGrpc.newBlockingStub(client.getChannel())
+            .withInterceptors(Principals.vouching(() -> caller));
+
+    assertThatThrownBy(() -> tokens.remove(RemoveTokenRequest.newBuilder().setRef(id).build()))
+        .hasMessage("UNKNOWN: the token has expired or was revoked");
+    assertThat(store.state().objects(Kinds.TOKEN).get(id)).isNull();
+
+    // No attempt of this request can have made a change.
+    attempts.set(1);
+    assertThatThrownBy(() -> tokens.remove(RemoveTokenRequest.newBuilder().setRef(id).build()))
+        .hasMessageStartingWith("UNAUTHENTICATED");
+  }
+
+  @Test
+  void aChangeThatTheNextLeaderIsTooOldForIsNotReportedAsRefused() {
+    refusalOfRepetitions = Status.FAILED_PRECONDITION.withDescription("the leader is older");
+
+    assertThatThrownBy(() -> create("web")).hasMessage("UNKNOWN: the leader is older");
+    assertThat(store.state().serviceByName("web")).isNotNull();
   }
 
   @Test

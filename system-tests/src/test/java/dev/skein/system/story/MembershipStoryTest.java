@@ -326,7 +326,8 @@ final class MembershipStoryTest {
                 .isEqualTo("Leader"));
     for (var left : List.of(follower, leader)) {
       assertThat(left.data().resolve("raft")).doesNotExist();
-      assertThat(left.logTail()).doesNotContain("without the other managers' consent");
+      assertThat(left.logTail())
+          .doesNotContainPattern("(?s)waiting until the other managers.*without .* consent");
     }
   }
 }

@@ -59,6 +59,11 @@ final class DurabilityMark implements AutoCloseable {
     return found;
   }
 
+  /// Whether the mark exists and is undamaged, as it is after any power cut.
+  static boolean isIntact(Path file) throws IOException {
+    return Files.exists(file) && decode(Files.readAllBytes(file)) != null;
+  }
+
   /// Opens the mark with its previous values.
   ///
   /// @param failure called when the disk fails

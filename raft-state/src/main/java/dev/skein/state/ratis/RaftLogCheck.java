@@ -57,6 +57,7 @@ final class RaftLogCheck {
   private final SnapshotInstaller.Remains remains;
   private final long snapshot;
   private final long committed;
+  private final boolean hasMark;
   private final List<Repair> repairs = new ArrayList<>();
   private long last = -1;
   private long lastTerm;
@@ -68,6 +69,7 @@ final class RaftLogCheck {
   private RaftLogCheck(RaftDirectory directory, long committed) throws IOException {
     this.directory = directory;
     this.committed = committed;
+    hasMark = DurabilityMark.isIntact(directory.mark());
     remains = SnapshotInstaller.remains(directory);
     TermIndex latest = SnapshotFiles.latest(remains.snapshots());
     snapshot = latest.getIndex();
@@ -364,13 +366,14 @@ final class RaftLogCheck {
         });
   }
 
-  /// Whether a bad entry is known to have been synced, so that no unfinished write explains it.
+  /// Whether a bad entry must count as synced, so that no unfinished write explains it. Without a
+  /// mark, any intact entry after it may be committed.
   private boolean wasSynced(long index, long lastIntact) {
     if (Math.max(committed, lastIntact) <= snapshot) {
       // A snapshot from the leader may be ahead of the synced log, and has all that would be lost.
       return false;
     }
-    return index <= Math.max(committed, snapshot)
+    return index <= Math.max(hasMark ? committed : lastIntact, snapshot)
         || lastIntact - index >= RaftLimits.UNSYNCED_ENTRIES_MAX;
   }
 

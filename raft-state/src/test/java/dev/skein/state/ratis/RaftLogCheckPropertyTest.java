@@ -70,6 +70,7 @@ final class RaftLogCheckPropertyTest {
     ForceNewCluster.writeSoleMember(directory, member, 1, 0);
     closed = write("log_0-" + (FIRST_OPEN - 1), 0, FIRST_OPEN - 1, 0);
     open = write("log_inprogress_" + FIRST_OPEN, FIRST_OPEN, LAST, BLOCK);
+    mark(FIRST_OPEN - 1);
   }
 
   @Test
@@ -139,6 +140,15 @@ final class RaftLogCheckPropertyTest {
       Files.write(open.file, zeroed(open.bytes, HEADER, SECTOR));
       assertThat(starts("entries up to " + last, open)).isEqualTo(extra == 0);
     }
+  }
+
+  @Test
+  void withoutAMarkNoIntactEntryIsRemoved() throws IOException {
+    Files.write(open.file, zeroed(open.bytes, HEADER, SECTOR));
+    Files.writeString(directory.mark(), "damaged");
+    assertThat(starts("a damaged mark", open)).isFalse();
+    Files.delete(directory.mark());
+    assertThat(starts("no mark", open)).isFalse();
   }
 
   @Test

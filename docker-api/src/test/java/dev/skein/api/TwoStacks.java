@@ -121,7 +121,7 @@ final class TwoStacks implements AutoCloseable {
         new ControlLoop(
             store, () -> Planners.create(ids), clock, new LoopMetrics(System::nanoTime), _ -> {});
     try (loop) {
-      loop.start();
+      loop.start(false);
       ok("POST", "/networks/create", "{\"Name\": \"proxy\", \"Driver\": \"overlay\"}");
       fill("shop");
       fill("treasury");

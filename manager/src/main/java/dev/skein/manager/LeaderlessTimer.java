@@ -28,6 +28,7 @@ final class LeaderlessTimer {
   private volatile @Nullable Instant since = Instant.MIN;
 
   private volatile String formerLeader = "";
+  private volatile Instant standstillEndedAt = Instant.MIN;
 
   /// @param clock never jumps
   LeaderlessTimer(InstantSource clock) {
@@ -46,6 +47,9 @@ final class LeaderlessTimer {
   ///
   /// @param leader its Raft id; empty if it is this manager
   void end(String leader) {
+    if (exceeds(LONG)) {
+      standstillEndedAt = clock.instant();
+    }
     since = null;
     formerLeader = leader;
   }
@@ -61,6 +65,12 @@ final class LeaderlessTimer {
   /// What this manager knows if it begins to lead now.
   Takeover takeover() {
     return new Takeover(exceeds(LONG), exceeds(BRIEF) ? "" : formerLeader);
+  }
+
+  /// Whether a long leaderless period ends now, or ended a moment ago. Its first leader may not
+  /// have recorded that: a witness, for example, transfers leadership at once.
+  boolean followsStandstill() {
+    return exceeds(LONG) || standstillEndedAt.isAfter(clock.instant().minus(LONG));
   }
 
   private boolean exceeds(Duration length) {

@@ -538,7 +538,7 @@ public final class ManagerNode implements AutoCloseable {
       loop =
           new ControlLoop(
               store, () -> Planners.create(ids), config.clock(), planning, owner::failed);
-      loop.start();
+      loop.start(leaderAbsence.followsStandstill());
     }
 
     @Override

@@ -27,6 +27,17 @@ final class LeaderlessTimerTest {
   }
 
   @Test
+  void aLeaderThatTakesOverDirectlyAfterAStandstillStillFollowsIt() {
+    absence.end("witness");
+    absence.begin();
+    assertThat(absence.followsStandstill()).isTrue();
+    absence.end("m2");
+    pass(LeaderlessTimer.LONG);
+    absence.begin();
+    assertThat(absence.followsStandstill()).isFalse();
+  }
+
+  @Test
   void theFormerLeaderIsNamedOnlyAfterAQuickElection() {
     absence.end("m2");
     absence.begin();

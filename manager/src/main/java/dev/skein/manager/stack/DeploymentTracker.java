@@ -12,6 +12,7 @@ import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DependencyCondition;
@@ -94,7 +95,7 @@ final class DeploymentTracker {
 
   private boolean isOverdue() {
     var revision = Stacks.latest(stack);
-    var begin = Times.instant(revision.getCreatedAt());
+    var begin = WatchedTime.since(state.cluster(), Times.instant(revision.getCreatedAt()));
     return !new RecordedWait(begin, Times.duration(revision.getTimeout())).end(now).isAfter(now);
   }
 

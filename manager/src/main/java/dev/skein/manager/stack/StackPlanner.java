@@ -21,6 +21,7 @@ import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.network.Ports;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.route.Routes;
@@ -178,7 +179,8 @@ public final class StackPlanner implements Planner {
       this.name = stack.getSpec().getName();
       this.revision = Stacks.latest(stack);
       this.definition = Stacks.definition(state, revision);
-      this.changesAt = new RecordedWait(Times.instant(revision.getCreatedAt()), timeout()).end(now);
+      var begin = WatchedTime.since(state.cluster(), Times.instant(revision.getCreatedAt()));
+      this.changesAt = new RecordedWait(begin, timeout()).end(now);
     }
 
     private Duration timeout() {

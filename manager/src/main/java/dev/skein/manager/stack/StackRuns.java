@@ -55,9 +55,9 @@ import java.util.stream.Stream;
 
 /// Decides the requests of `stack run`. A run is a job that is no member of its stack. Its only
 /// task is created with it, and starts when the client has attached. Pure.
-final class StackRuns {
+public final class StackRuns {
   /// How long a run outlives its client's last request.
-  static final Duration LEASE = Duration.ofSeconds(30);
+  public static final Duration LEASE = Duration.ofSeconds(30);
 
   /// Leaves room for the suffix within the 63 characters of a service's name.
   private static final int NAME_CHARACTERS = 52;

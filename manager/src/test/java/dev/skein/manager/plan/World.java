@@ -376,6 +376,13 @@ public final class World {
     return this;
   }
 
+  /// The cluster has no leader for this long, as after a power failure, and then gets one.
+  public World standstill(Duration time) {
+    elapse(time).changeLeader();
+    core = new ControlCore(Planners.create(ids), store.state(), true);
+    return this;
+  }
+
   // ---- What is
 
   public List<Task> tasks(String service) {

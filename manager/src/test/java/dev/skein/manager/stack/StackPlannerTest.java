@@ -194,6 +194,17 @@ class StackPlannerTest extends StackWorld {
   }
 
   @Test
+  void theTimeoutStartsAgainAfterAColdStart() throws Exception {
+    depend("web", "db", DEPENDENCY_CONDITION_HEALTHY);
+    file.setTimeout(Times.proto(ofSeconds(40)));
+    deploy();
+    world.settle().standstill(ofSeconds(600)).pass(ofSeconds(39));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYING);
+    world.pass(ofSeconds(1));
+    assertThat(status().getState()).isNotEqualTo(DEPLOYMENT_STATE_DEPLOYING);
+  }
+
+  @Test
   void theTimeoutNamesWhatWasAwaited() throws Exception {
     depend("web", "db", DEPENDENCY_CONDITION_HEALTHY);
     file.setTimeout(Times.proto(ofSeconds(40)));

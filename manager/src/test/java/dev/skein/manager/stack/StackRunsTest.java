@@ -45,6 +45,17 @@ final class StackRunsTest extends StackWorld {
   }
 
   @Test
+  void aClientGetsTimeToRenewAfterALostQuorum() throws Rejection {
+    entry("web");
+    deployed();
+    var id = run("web");
+    world.standstill(StackRuns.LEASE.multipliedBy(10)).passWorking(StackRuns.LEASE.minusSeconds(1));
+    assertThat(world.running(id)).hasSize(1);
+    world.passWorking(StackRuns.LEASE);
+    assertThat(world.state().service(id)).isNull();
+  }
+
+  @Test
   void aTaskThatItsNodeHasStoppedIsNotReplaced() throws Rejection {
     entry("web");
     deployed();

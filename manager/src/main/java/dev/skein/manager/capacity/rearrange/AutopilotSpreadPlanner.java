@@ -60,7 +60,7 @@ public record AutopilotSpreadPlanner(IdSource ids) implements Planner {
         new RecordedWait(
             Times.instant(last.getCompletedAt()), isStopped ? PAUSE_AFTER_STOP : PERIOD);
     return MovableTasks.usableNodes(state).stream()
-        .map(node -> RearrangePlanner.settledAt(node, now))
+        .map(node -> RearrangePlanner.settledAt(state, node, now))
         .reduce(rested.end(now), (a, b) -> a.isAfter(b) ? a : b);
   }
 }

@@ -11,6 +11,7 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
@@ -69,8 +70,9 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
   }
 
   /// When replicas may be moved to a ready node.
-  static Instant settledAt(Node node, Instant now) {
-    return new RecordedWait(Times.instant(node.getStatus().getSince()), SETTLED_AFTER).end(now);
+  static Instant settledAt(ClusterState state, Node node, Instant now) {
+    var since = WatchedTime.since(state.cluster(), Times.instant(node.getStatus().getSince()));
+    return new RecordedWait(since, SETTLED_AFTER).end(now);
   }
 
   /// Returns why a move's new task will not run by the deadline, or null if it still may.
@@ -124,7 +126,8 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
         }
         return;
       }
-      var deadline = Times.instant(last.getCreatedAt()).plus(PATIENCE);
+      var begun = WatchedTime.since(state.cluster(), Times.instant(last.getCreatedAt()));
+      var deadline = begun.plus(PATIENCE);
       var why = whyHopeless(state, board, last, deadline, now);
       if (why == null) {
         plan.wake(new DirtyKey.OfSlot(slot), deadline);
@@ -179,7 +182,7 @@ public record RearrangePlanner(TaskFactory tasks, IdSource ids) implements Plann
       for (var node : MovableTasks.usableNodes(state)) {
         var since = Times.instant(node.getStatus().getSince());
         if (since.isAfter(last)) {
-          var settled = since.plus(SETTLED_AFTER);
+          var settled = WatchedTime.since(state.cluster(), since).plus(SETTLED_AFTER);
           if (now.isBefore(settled)) {
             plan.wake(new DirtyKey.OfNode(node.getId()), settled);
           } else {

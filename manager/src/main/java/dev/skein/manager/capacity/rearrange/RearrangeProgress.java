@@ -12,6 +12,7 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.replica.ReplicaTraits.MoveKind;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
@@ -123,7 +124,8 @@ final class RearrangeProgress {
 
   /// Follows a move whose old task was stopped before the new task runs.
   private @Nullable String readStart(Move move, Task successor) {
-    var deadline = Times.instant(successor.getCreatedAt()).plus(RearrangePlanner.PATIENCE);
+    var begun = WatchedTime.since(state.cluster(), Times.instant(successor.getCreatedAt()));
+    var deadline = begun.plus(RearrangePlanner.PATIENCE);
     var why = RearrangePlanner.whyHopeless(state, board, successor, deadline, now);
     if (why != null) {
       return taskFailure(move, why);
@@ -161,7 +163,8 @@ final class RearrangeProgress {
       arrived(job.getPhaseSince());
       return null;
     }
-    var deadline = Times.instant(job.getPhaseSince()).plus(RearrangePlanner.PATIENCE);
+    var movedAt = WatchedTime.since(state.cluster(), Times.instant(job.getPhaseSince()));
+    var deadline = movedAt.plus(RearrangePlanner.PATIENCE);
     if (now.isBefore(deadline)) {
       underWay.add(job.getId());
       plan.wake(new DirtyKey.OfSlot(slot(move)), deadline);
@@ -236,7 +239,7 @@ final class RearrangeProgress {
             new Blocked(
                 slot(move),
                 name(move) + " stays: " + obstacle,
-                lastProgress.plus(RearrangePlanner.PATIENCE));
+                WatchedTime.since(state.cluster(), lastProgress).plus(RearrangePlanner.PATIENCE));
       }
     }
   }

@@ -15,6 +15,7 @@ import dev.skein.manager.service.state.SlotData;
 import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.Replicas;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.replica.ReplicaTraits.MoveKind;
@@ -111,7 +112,8 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
     private Instant movesAt(Task task, Node node, SlotHistory history) {
       var since =
           NodeConditions.acute(node).stream()
-              .map(each -> Times.instant(each.getSince()))
+              .filter(NodeConditions::failsReplicas)
+              .map(each -> WatchedTime.since(state.cluster(), Times.instant(each.getSince())))
               .min(Comparator.naturalOrder())
               .orElse(now);
       return history.tasks().stream()

@@ -70,7 +70,7 @@ public final class SpreadProblems {
     var isAutomatic =
         Autopilot.isOn(state)
             || state.clusterOrEmpty().getSpec().getOrchestration().getAutoRebalance();
-    var settled = RearrangePlanner.settledAt(target, now);
+    var settled = RearrangePlanner.settledAt(state, target, now);
     return isAutomatic
         ? now.isAfter(changed.plus(RearrangePlanner.SETTLED_AFTER.multipliedBy(2)))
         : !now.isBefore(settled);

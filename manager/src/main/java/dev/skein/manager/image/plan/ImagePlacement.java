@@ -9,6 +9,7 @@ import com.google.protobuf.Timestamp;
 import dev.skein.common.time.Backoff;
 import dev.skein.common.time.Times;
 import dev.skein.manager.plan.RecordedWait;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
@@ -102,7 +103,7 @@ final class ImagePlacement {
   private boolean isStuck(Image image, ImageHolder holder, Node node) {
     return holder.getState() == HOLDER_STATE_COPYING
         && (NodeStates.isDown(node)
-            || isOver(holder.getSince(), COPY_MAX.plusSeconds(StoredImages.size(image) >> 20)));
+            || hasLasted(holder.getSince(), COPY_MAX.plusSeconds(StoredImages.size(image) >> 20)));
   }
 
   private ImageHolder failed(ImageHolder holder) {
@@ -116,7 +117,11 @@ final class ImagePlacement {
 
   private boolean counts(ImageHolder holder, Node node) {
     return holder.getState() != HOLDER_STATE_FAILED
-        && !(NodeStates.isDown(node) && isOver(node.getStatus().getSince(), DOWN_MAX));
+        && !(NodeStates.isDown(node) && hasLasted(node.getStatus().getSince(), DOWN_MAX));
+  }
+
+  private boolean hasLasted(Timestamp from, Duration length) {
+    return isOver(Times.timestamp(WatchedTime.since(state.cluster(), Times.instant(from))), length);
   }
 
   private boolean isOver(Timestamp from, Duration length) {

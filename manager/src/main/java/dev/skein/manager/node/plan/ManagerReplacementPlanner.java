@@ -7,6 +7,7 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ManagerReplacement;
 import dev.skein.proto.v1.Node;
@@ -63,7 +64,8 @@ public final class ManagerReplacementPlanner implements Planner {
     if (hasFailed && Times.instant(last.getEndedAt()).isAfter(from)) {
       from = Times.instant(last.getEndedAt());
     }
-    var due = new RecordedWait(from, Autopilot.replaceAfter(state)).end(now);
+    var due =
+        new RecordedWait(WatchedTime.since(cluster, from), Autopilot.replaceAfter(state)).end(now);
     if (now.isBefore(due)) {
       plan.wake(new DirtyKey.OfNode(dead.get().getId()), due);
       return;
@@ -81,8 +83,8 @@ public final class ManagerReplacementPlanner implements Planner {
     var replacement = cluster.getManagerReplacement().toBuilder();
     var former = state.node(replacement.getFormerNodeId());
     var successor = state.node(replacement.getSuccessorNodeId());
-    var deadline =
-        new RecordedWait(Times.instant(replacement.getStartedAt()), PROMOTION_PATIENCE).end(now);
+    var begun = WatchedTime.since(cluster, Times.instant(replacement.getStartedAt()));
+    var deadline = new RecordedWait(begun, PROMOTION_PATIENCE).end(now);
     if (successor == null || successor.getSpec().getRole() != NodeRole.NODE_ROLE_MANAGER) {
       replacement.setError("an admin has demoted or removed it");
     } else if (successor.hasManagerStatus()) {

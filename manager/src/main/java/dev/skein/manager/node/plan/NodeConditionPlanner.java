@@ -128,9 +128,18 @@ public final class NodeConditionPlanner implements Planner {
     }
     for (var each : found) {
       var former = next.get(each.getType());
-      var since = former == null ? Times.timestamp(now) : former.getSince();
+      var since =
+          former == null || isWorse(each, former) ? Times.timestamp(now) : former.getSince();
       next.put(each.getType(), each.toBuilder().setSince(since).build());
     }
     return List.copyOf(next.values());
+  }
+
+  /// Whether a condition now calls for a remedy that it did not call for before. The wait for that
+  /// remedy starts now. Other changes keep the time, or alternating reasons would postpone it.
+  private static boolean isWorse(NodeCondition condition, NodeCondition former) {
+    return NodeConditions.failsReplicas(condition)
+        && (!NodeConditions.failsReplicas(former)
+            || (former.getSecondDisk() && !condition.getSecondDisk()));
   }
 }

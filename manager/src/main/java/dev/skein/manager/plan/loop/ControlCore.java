@@ -6,6 +6,7 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.Wakeup;
+import dev.skein.manager.plan.cluster.WatchedTimePlanner;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.state.ChangeOutcome;
 import dev.skein.state.ChangeSets;
@@ -57,11 +58,19 @@ public final class ControlCore {
   // The latest reading of the caller's clock since everything was examined.
   private Instant latest = Instant.MIN;
 
+  /// Starts as after an ordinary election.
+  public ControlCore(List<Planner> planners, ClusterState state) {
+    this(planners, state, false);
+  }
+
   /// Starts from a state with everything to be examined.
   ///
   /// @param planners new instances, in running order
-  public ControlCore(List<Planner> planners, ClusterState state) {
-    this.planners = List.copyOf(planners);
+  /// @param afterStandstill whether this leader follows a cold start or a lost quorum, which
+  ///   restarts the timers for automatic remedies
+  public ControlCore(List<Planner> planners, ClusterState state, boolean afterStandstill) {
+    this.planners = new ArrayList<>(planners);
+    this.planners.addFirst(new WatchedTimePlanner(afterStandstill));
     this.state = state;
     this.dirty = DirtyKeys.everythingIn(state);
     this.newest = newestIn(state);

@@ -42,6 +42,7 @@ public final class ControlLoop implements AutoCloseable {
   private final LoopMetrics metrics;
   private final Thread thread;
   private volatile boolean closed;
+  private boolean afterStandstill;
 
   /// Creates a loop that does nothing until [#start].
   ///
@@ -62,7 +63,11 @@ public final class ControlLoop implements AutoCloseable {
     this.thread = Thread.ofPlatform().name("skein-control-loop").unstarted(this::run);
   }
 
-  public void start() {
+  /// Starts planning.
+  ///
+  /// @param afterStandstill whether this leader follows a cold start or a lost quorum
+  public void start(boolean afterStandstill) {
+    this.afterStandstill = afterStandstill;
     thread.start();
   }
 
@@ -101,7 +106,7 @@ public final class ControlLoop implements AutoCloseable {
   private void lead() throws InterruptedException {
     catchUp();
     try (var watch = store.watch(() -> LockSupport.unpark(thread))) {
-      var core = new ControlCore(planners.get(), watch.initial());
+      var core = new ControlCore(planners.get(), watch.initial(), afterStandstill);
       while (!closed) {
         if (!core.hasWork(clock.instant()) && !observe(watch, core)) {
           sleepUntil(core);

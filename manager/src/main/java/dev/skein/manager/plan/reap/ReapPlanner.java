@@ -8,7 +8,9 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.stack.StackRuns;
 import dev.skein.manager.upgrade.state.Reboots;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
@@ -124,15 +126,18 @@ public final class ReapPlanner implements Planner {
 
     /// A node whose turn it is to reboot is expected back until that step's time is over.
     private Instant removeAt(Node node) {
-      var due =
-          Times.instant(node.getStatus().getSince()).plus(Defaults.ephemeralAfter(node.getSpec()));
+      var due = downSince(node).plus(Defaults.ephemeralAfter(node.getSpec()));
       var reboot = Reboots.of(state);
       var expected = reboot.getNodeId().equals(node.getId()) ? Reboots.deadline(reboot) : due;
       return expected.isAfter(due) ? expected : due;
     }
 
-    private static Instant orphanAt(Node node) {
-      return Times.instant(node.getStatus().getSince()).plus(ORPHAN_AFTER);
+    private Instant orphanAt(Node node) {
+      return downSince(node).plus(ORPHAN_AFTER);
+    }
+
+    private Instant downSince(Node node) {
+      return WatchedTime.since(state.cluster(), Times.instant(node.getStatus().getSince()));
     }
 
     void reapSlot(Slot slot, SlotHistory lineage) {
@@ -229,8 +234,9 @@ public final class ReapPlanner implements Planner {
           plan.remove(service);
         }
       } else if (service.hasOneOff()) {
-        // A run whose client has gone is not renewed.
-        var end = Times.instant(service.getOneOff().getExpiresAt());
+        // A run whose client has gone is not renewed. Without a leader, no client can renew.
+        var renewedAt = Times.instant(service.getOneOff().getExpiresAt()).minus(StackRuns.LEASE);
+        var end = WatchedTime.since(state.cluster(), renewedAt).plus(StackRuns.LEASE);
         if (now.isBefore(end)) {
           plan.wake(new DirtyKey.OfService(service.getId()), end);
         } else {

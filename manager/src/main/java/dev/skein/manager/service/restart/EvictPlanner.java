@@ -17,6 +17,7 @@ import dev.skein.manager.vm.plan.VmDrainAction;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
@@ -192,12 +193,13 @@ public final class EvictPlanner implements Planner {
       }
       if (NodeRequirements.isDrained(node)) {
         var begun = node.hasDrainStartedAt() ? node.getDrainStartedAt() : node.getUpdatedAt();
-        return Times.instant(begun).plus(Defaults.drainDeadline(node.getSpec()));
+        return WatchedTime.since(state.cluster(), Times.instant(begun))
+            .plus(Defaults.drainDeadline(node.getSpec()));
       }
       var nodeChanged = Times.instant(node.getUpdatedAt());
       var serviceChanged = Times.instant(service.service().getUpdatedAt());
-      return (nodeChanged.isAfter(serviceChanged) ? nodeChanged : serviceChanged)
-          .plus(Defaults.DRAIN_DEADLINE);
+      var changed = nodeChanged.isAfter(serviceChanged) ? nodeChanged : serviceChanged;
+      return WatchedTime.since(state.cluster(), changed).plus(Defaults.DRAIN_DEADLINE);
     }
 
     /// Whether a move off the node waits for room, and the order has become stop-first meanwhile.

@@ -16,6 +16,7 @@ import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
@@ -139,7 +140,8 @@ public final class LostTaskPlanner implements Planner {
     }
 
     private Instant provenAt(Task running) {
-      return new RecordedWait(Times.instant(running.getRunningSince()), YOUTH).end(now);
+      var since = WatchedTime.since(state.cluster(), Times.instant(running.getRunningSince()));
+      return new RecordedWait(since, YOUTH).end(now);
     }
 
     /// Picks the survivor. The restart planner gives up a task that has ended or is lost again.
@@ -177,7 +179,8 @@ public final class LostTaskPlanner implements Planner {
     }
 
     private Instant reportedAt(Node node) {
-      return new RecordedWait(Times.instant(node.getStatus().getSince()), REPORTS).end(now);
+      var since = WatchedTime.since(state.cluster(), Times.instant(node.getStatus().getSince()));
+      return new RecordedWait(since, REPORTS).end(now);
     }
 
     /// Returns whether the time has come.

@@ -18,6 +18,7 @@ import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.cluster.KeptDefaults;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.RestartPolicy;
@@ -255,7 +256,8 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
         }
         var patience =
             Defaults.stopGracePeriod(service.of(task).getTask()).plus(PREDECESSOR_WAIT_MAX);
-        var waitUntil = new RecordedWait(Times.instant(task.getCreatedAt()), patience).end(now);
+        var since = WatchedTime.since(state.cluster(), Times.instant(task.getCreatedAt()));
+        var waitUntil = new RecordedWait(since, patience).end(now);
         if (now.isBefore(waitUntil)) {
           plan.wake(new DirtyKey.OfSlot(slot), waitUntil);
           return;

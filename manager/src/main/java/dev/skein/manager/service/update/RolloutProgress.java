@@ -10,6 +10,7 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.Replicas;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.replica.ReplicaTraits.MoveKind;
 import dev.skein.model.service.Defaults;
@@ -231,7 +232,7 @@ final class RolloutProgress {
     }
     return TaskStates.isRunning(task)
         ? isPast(new RecordedWait(Times.instant(task.getRunningSince()), afterRunning).end(now))
-        : isPast(rollout.deadline(Times.instant(task.getCreatedAt())));
+        : isOverdue(rollout, Times.instant(task.getCreatedAt()));
   }
 
   /// The tasks that failed since the update began or was resumed: at most one per slot, the latest
@@ -295,7 +296,7 @@ final class RolloutProgress {
       return false;
     }
     var begun = Times.instant(task.getCreatedAt());
-    return isPast(rollout.deadline(begun.isBefore(since) ? since : begun))
+    return isOverdue(rollout, begun.isBefore(since) ? since : begun)
         && isPast(rollout.deadline(upSince()));
   }
 
@@ -309,6 +310,11 @@ final class RolloutProgress {
         .map(time -> time.isAfter(now) ? Instant.EPOCH : time)
         .min(Comparator.naturalOrder())
         .orElse(now);
+  }
+
+  /// Whether the progress deadline of something that began at `from` has passed.
+  boolean isOverdue(Rollout rollout, Instant from) {
+    return isPast(rollout.deadline(WatchedTime.since(state.cluster(), from)));
   }
 
   /// Whether the time has come; if not, records when the answers here change.

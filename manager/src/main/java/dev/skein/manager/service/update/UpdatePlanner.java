@@ -380,7 +380,7 @@ public final class UpdatePlanner implements Planner {
     /// Whether the update has made no progress for so long that it would wait forever.
     private boolean isStalled(RolloutProgress slots, Rollout rollout, Instant begunAt) {
       var changedAt = slots.changedAt();
-      return slots.isPast(rollout.deadline(changedAt.isBefore(begunAt) ? begunAt : changedAt));
+      return slots.isOverdue(rollout, changedAt.isBefore(begunAt) ? begunAt : changedAt);
     }
   }
 }

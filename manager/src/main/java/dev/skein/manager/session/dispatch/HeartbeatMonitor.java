@@ -6,6 +6,7 @@ import dev.skein.manager.session.network.PeerAddressConflicts;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.code.MessageCodes;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.node.NodeStates;
@@ -62,7 +63,7 @@ final class HeartbeatMonitor {
   private final PriorityQueue<Deadline> deadlines =
       new PriorityQueue<>(Comparator.comparing(Deadline::at));
   private final NodeWriteBatcher writes = new NodeWriteBatcher();
-  private final NodeCopies copies = new NodeCopies();
+  private final NodeCopies copies;
   private final BiConsumer<String, String> warn;
   private final Consumer<String> probe;
   private final HostWatch hosts;
@@ -120,6 +121,10 @@ final class HeartbeatMonitor {
     this.hosts = hosts;
     this.featureLevel = FeatureLevels.level(state.cluster());
     this.tunnelPhase = ClusterTunnel.phase(state);
+    // A node may connect before the planners have recorded the end of this standstill.
+    var watchedSince =
+        WatchedTime.since(state.cluster(), takeover.standstill() ? now : Instant.MIN);
+    this.copies = new NodeCopies(Collections.min(List.of(now, watchedSince)));
     var usual = takeover.standstill() ? timing.standstill() : timing.takeover();
     returnsEndBy = now.plus(usual).plus(timing.lull().multipliedBy(LULLS_MAX));
     judgedUntil = returnsEndBy.plus(timing.lull());

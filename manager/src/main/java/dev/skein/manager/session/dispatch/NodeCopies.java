@@ -22,8 +22,14 @@ final class NodeCopies {
   private static final Duration FORGOTTEN = Duration.ofMinutes(1);
 
   private final Map<String, Attempts> attempts = new HashMap<>();
+  private final Instant watchedSince;
 
   private record Attempts(String addr, Instant first, Instant last) {}
+
+  /// @param watchedSince the end of the last long period without a leader
+  NodeCopies(Instant watchedSince) {
+    this.watchedSince = watchedSince;
+  }
 
   /// Returns why a hello from `addr` is refused, or null.
   ///
@@ -38,7 +44,8 @@ final class NodeCopies {
     var isHeard = heardAt != null && heardAt.plus(period.multipliedBy(2)).isAfter(now);
     var hasGone =
         NodeStates.isDown(node)
-            && !Times.instant(node.getStatus().getSince()).plus(SUCCESSION).isAfter(now);
+            && !Times.instant(node.getStatus().getSince()).plus(SUCCESSION).isAfter(now)
+            && !watchedSince.plus(SUCCESSION).isAfter(now);
     if (!isHeard && (hasGone || !addr.equals(node.getStatus().getCopyAddr()))) {
       attempts.remove(node.getId());
       return null;

@@ -5,6 +5,7 @@ import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
@@ -75,7 +76,8 @@ public record VmDrainAction(ClusterState state, Node node, Task task, Instant no
   }
 
   public Instant deadline() {
-    return begunAt().plus(Defaults.drainDeadline(node.getSpec()));
+    return WatchedTime.since(state.cluster(), begunAt())
+        .plus(Defaults.drainDeadline(node.getSpec()));
   }
 
   private Instant begunAt() {

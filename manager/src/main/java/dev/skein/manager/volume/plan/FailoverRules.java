@@ -12,6 +12,7 @@ import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
@@ -268,7 +269,7 @@ public final class FailoverRules {
     if (NodeStates.wasShutDown(owner) && wait.compareTo(BOOT_WAIT) < 0) {
       wait = BOOT_WAIT;
     }
-    var due = new RecordedWait(outage.since(), wait).end(now);
+    var due = new RecordedWait(WatchedTime.since(state.cluster(), outage.since()), wait).end(now);
     return Collections.max(List.of(due, awaitedUntil(owner, now)));
   }
 

@@ -26,6 +26,7 @@ import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.code.MessageCodes;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.node.NodeStates;
@@ -473,7 +474,7 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
 
     /// Whether a wait is over; if not, asks for a round at its end.
     private boolean isPast(Instant from, Duration length) {
-      var end = new RecordedWait(from, length).end(now);
+      var end = new RecordedWait(WatchedTime.since(state.cluster(), from), length).end(now);
       if (length.isZero() || !now.isBefore(end)) {
         return true;
       }

@@ -16,6 +16,7 @@ import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Feature;
@@ -237,11 +238,16 @@ public final class VolumeStandbyPlanner implements Planner {
       if (Reboots.isAtWork(state, node.getId())) {
         return true;
       } else if (node.hasDrainStartedAt()) {
-        return isRecent(node.getDrainStartedAt(), ABSENCE_MAX);
+        return isBrief(node.getDrainStartedAt());
       } else if (NodeStates.isDown(node)) {
-        return isRecent(node.getStatus().getSince(), ABSENCE_MAX);
+        return isBrief(node.getStatus().getSince());
       }
       return !NodeStates.isReady(node) || node.getStatus().getShuttingDown();
+    }
+
+    private boolean isBrief(Timestamp absentSince) {
+      var since = WatchedTime.since(state.cluster(), Times.instant(absentSince));
+      return isRecent(Times.timestamp(since), ABSENCE_MAX);
     }
 
     private boolean isRecent(Timestamp since, Duration length) {

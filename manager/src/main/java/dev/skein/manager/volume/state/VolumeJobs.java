@@ -4,6 +4,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.code.MessageCodes;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
@@ -143,12 +144,12 @@ public final class VolumeJobs {
     if (shelters(state, node, task)) {
       return true;
     }
-    var spec = node.getSpec();
+    var drainedAt = WatchedTime.since(state.cluster(), Times.instant(node.getDrainStartedAt()));
     return node.hasDrainStartedAt()
         && task.getSlot() > 0
         && drainMoves(state, node, VolumeGroup.volumesOf(state, task, node.getId()))
         && !node.getStatus().getShuttingDown()
-        && (now.isBefore(Times.instant(node.getDrainStartedAt()).plus(Defaults.drainDeadline(spec)))
+        && (now.isBefore(drainedAt.plus(Defaults.drainDeadline(node.getSpec())))
             || isMovingFrom(state, node.getId()));
   }
 

@@ -92,6 +92,38 @@ class ManagerReplacementPlannerTest {
   }
 
   @Test
+  void aManagerThatBootsLateAfterAColdStartStays() {
+    autopilot().pass(DUE.minusSeconds(1));
+
+    world.standstill(Duration.ofHours(12)).pass(Duration.ofSeconds(45));
+    assertThat(wantedManagers()).containsExactly("m1", "m2", "m3");
+    world.nodeState("m3", NodeState.NODE_STATE_READY).pass(DUE);
+
+    assertThat(wantedManagers()).containsExactly("m1", "m2", "m3");
+  }
+
+  @Test
+  void aManagerThatStaysDownAfterAColdStartIsReplacedDespiteElections() {
+    autopilot().settle().standstill(Duration.ofHours(12));
+
+    for (var minute = 0; minute < DUE.toMinutes(); minute++) {
+      assertThat(wantedManagers()).containsExactly("m1", "m2", "m3");
+      world.pass(Duration.ofMinutes(1)).changeLeader();
+    }
+
+    assertThat(wantedManagers()).containsExactly("m1", "m2", "m3", "w2");
+  }
+
+  @Test
+  void aPromotionIsNotUndoneForTheTimeWithoutALeader() {
+    autopilot().pass(DUE);
+
+    world.standstill(Duration.ofHours(12)).pass(Duration.ofMinutes(1));
+
+    assertThat(wantedManagers()).containsExactly("m1", "m2", "m3", "w2");
+  }
+
+  @Test
   void aManagerWhoseDiskStaysFullIsReplacedToo() {
     var full =
         NodeConditions.of(

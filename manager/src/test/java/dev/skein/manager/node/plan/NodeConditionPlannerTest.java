@@ -105,6 +105,59 @@ class NodeConditionPlannerTest {
     assertThat(nodesOf("old")).containsExactly("a", "b", "c");
   }
 
+  private void assertReplicasLeaveAfterTenSeconds() {
+    world.passWorking(Duration.ofSeconds(9));
+    assertThat(nodesOf("web")).contains("a");
+    world.passWorking(Duration.ofSeconds(1));
+    assertThat(nodesOf("web")).doesNotContain("a");
+  }
+
+  @Test
+  void anOldConditionOfAnotherTypeDoesNotShortenTheWaitBeforeAMove() {
+    world.create(World.replicated("web", 3)).work();
+    world.node(
+        "a",
+        node -> {
+          node.getDescriptionBuilder().getProxyOutageBuilder().setOverdue(true);
+          return node;
+        });
+    world.passWorking(Duration.ofHours(1));
+
+    disk("a", NodeAilment.NODE_AILMENT_FAILS);
+
+    assertReplicasLeaveAfterTenSeconds();
+  }
+
+  @Test
+  void theWaitBeforeAMoveStartsWhenAConditionGetsWorse() {
+    world.create(World.replicated("web", 3)).work();
+    disk("a", NodeAilment.NODE_AILMENT_FULL).passWorking(Duration.ofHours(1));
+
+    disk("a", NodeAilment.NODE_AILMENT_FAILS);
+
+    assertReplicasLeaveAfterTenSeconds();
+  }
+
+  @Test
+  void aDiskThatHangsAndFailsInTurnDoesNotPostponeAMove() {
+    world.create(World.replicated("web", 3)).work();
+
+    disk("a", NodeAilment.NODE_AILMENT_HANGS).passWorking(Duration.ofSeconds(5));
+    disk("a", NodeAilment.NODE_AILMENT_FAILS).passWorking(Duration.ofSeconds(5));
+
+    assertThat(nodesOf("web")).doesNotContain("a");
+  }
+
+  @Test
+  void theWaitBeforeAMoveStartsAgainAfterAColdStart() {
+    world.create(World.replicated("web", 3)).work();
+    disk("a", NodeAilment.NODE_AILMENT_FAILS).passWorking(Duration.ofSeconds(5));
+
+    world.standstill(Duration.ofHours(1));
+
+    assertReplicasLeaveAfterTenSeconds();
+  }
+
   @Test
   void aFailureOnASickNodeDoesNotPauseAnUpdate() {
     var spec = World.replicated("web", 3);

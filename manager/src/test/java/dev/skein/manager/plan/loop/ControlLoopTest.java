@@ -109,7 +109,7 @@ class ControlLoopTest {
   void itPlansForWhatIsThereWhenItBeginsAndForWhatIsCommittedLater() throws Exception {
     create(2);
     try (var loop = loop()) {
-      loop.start();
+      loop.start(false);
       await(assigned(2));
       var web = requireNonNull(store.state().service("web"));
       var scaled = web.toBuilder();
@@ -125,7 +125,7 @@ class ControlLoopTest {
     store.conflicts.set(3);
     create(2);
     try (var loop = loop()) {
-      loop.start();
+      loop.start(false);
       await(assigned(2));
     }
     assertThat(store.conflicts).hasValue(0);
@@ -135,7 +135,7 @@ class ControlLoopTest {
   void aConflictLosesNeitherAScaleDownNorARemoval() throws Exception {
     create(2);
     try (var loop = loop()) {
-      loop.start();
+      loop.start(false);
       await(assigned(2));
       // The loop is past its first look at everything once it has planned for a later commit.
       commit(ChangeSets.create(aService(replicated("other", 1))));
@@ -164,7 +164,7 @@ class ControlLoopTest {
     store.lostAnswers.set(1);
     create(3);
     try (var loop = loop()) {
-      loop.start();
+      loop.start(false);
       await(assigned(3));
       commit(ChangeSets.create(aService(replicated("other", 1))));
       await(assigned(4));
@@ -182,7 +182,7 @@ class ControlLoopTest {
     restartPolicy(spec).getDelayBuilder().setNanos((int) Duration.ofMillis(50).toNanos());
     commit(ChangeSets.create(aNode("a")), ChangeSets.create(aService(spec)));
     try (var loop = loop()) {
-      loop.start();
+      loop.start(false);
       await(assigned(1));
       var task = store.state().tasks().values().iterator().next();
       commit(
@@ -203,7 +203,7 @@ class ControlLoopTest {
     store.leads = false;
     create(1);
     try (var loop = loop()) {
-      loop.start();
+      loop.start(false);
       loop.awaitEnd();
     }
     assertThat(bugs).isEmpty();
@@ -224,7 +224,7 @@ class ControlLoopTest {
             InstantSource.system(),
             new LoopMetrics(() -> 0),
             bugs::add)) {
-      loop.start();
+      loop.start(false);
       assertThat(bugs.poll(60, TimeUnit.SECONDS)).hasMessage("a bug");
     }
   }

@@ -76,6 +76,20 @@ class NodeCopiesTest {
   }
 
   @Test
+  void afterAColdStartTheOriginalHasTimeToBoot() {
+    assertThat(isRefused()).isTrue();
+    world.pass(Duration.ofSeconds(4), original);
+    world.pass(NodeCopies.SUCCESSION.plusSeconds(30));
+
+    world.standstill = true;
+    world.newLeader();
+
+    assertThat(isRefused()).isTrue();
+    world.pass(NodeCopies.SUCCESSION);
+    assertThat(isRefused()).isFalse();
+  }
+
+  @Test
   void aNodeThatHasChangedItsAddressIsNoCopy() {
     assertThat(isRefused()).isTrue();
     world.pass(Duration.ofSeconds(2));

@@ -344,6 +344,17 @@ class FailoverTest {
   }
 
   @Test
+  void theDelayOfAFailoverStartsAgainAfterAColdStart() {
+    world.nodeState("z", NODE_STATE_DOWN).settle();
+
+    world.standstill(Duration.ofHours(1)).pass(DELAY.minusMillis(1));
+
+    assertWaits("it waits for the node until");
+    world.pass(Duration.ofMillis(1));
+    assertThat(failover().getTargetNodeId()).isEqualTo("a");
+  }
+
+  @Test
   void anOwnerGetsItsTimeAfterAStandstillAlsoIfTheFailoverHasBegun() {
     lose();
     var id = failover().getId();

@@ -135,6 +135,15 @@ class VolumeStandbyPlannerTest {
   }
 
   @Test
+  void theTimeWithoutALeaderIsNoAbsenceOfAStandbysNode() {
+    world.nodeState("a", NODE_STATE_DOWN).settle().standstill(Duration.ofHours(12));
+    world.pass(VolumeStandbyPlanner.ABSENCE_MAX.minusSeconds(1));
+    assertThat(standbys()).containsExactly("z>a");
+    world.pass(Duration.ofSeconds(1));
+    assertThat(standbys()).containsExactly("z>a", "z>b");
+  }
+
+  @Test
   void aNodeThatReturnsBeforeTheSuccessorIsCompleteKeepsItsStandby() {
     world.drain("a").pass(VolumeStandbyPlanner.ABSENCE_MAX);
     assertThat(standbys()).containsExactly("z>a", "z>b");

@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
 ///
 /// A replica that could not be reached is skipped for 100 ms, doubled with each further failure up
 /// to a maximum. It is used earlier when no other is left. A replica that is [far slower than the
-/// others][ResponseTimes] is skipped likewise, but keeps the clients that stick to it.
+/// others][ResponseTimes] or [fails far more often][ErrorRate] is skipped likewise, but keeps the
+/// clients that stick to it.
 ///
 /// Thread-safe by its own monitor, held for short computations only. Event loops share a pool: the
 /// lock is almost never contended, and a rotation for each loop would not be exact.
@@ -44,6 +45,10 @@ public final class EndpointPool {
   /// known.
   private static final int SAMPLE_PERIOD = 61;
 
+  /// A replica is ejected for errors only after the others have had this many successes meanwhile.
+  /// When something that all replicas need has just failed, their earlier successes say nothing.
+  private static final int SUCCESSES_MIN = 4;
+
   private final Backoff avoidance;
   private final Map<String, Replica> byTask = new HashMap<>();
 
@@ -58,6 +63,7 @@ public final class EndpointPool {
   private @Nullable List<Replica> nearby;
 
   private int nearbyTurn;
+  private long successes;
 
   /// Makes an empty pool.
   ///
@@ -108,28 +114,80 @@ public final class EndpointPool {
     replica.failures = 0;
   }
 
-  /// Counts the time that the replica took to begin an answer.
-  public synchronized void answered(Replica replica, long tookNanos, long nowNanos) {
+  /// Counts a response that is no server error, and the time that the replica took to begin it.
+  public synchronized void answered(
+      Replica replica, ReplicaSession session, long tookNanos, long nowNanos) {
+    successes++;
+    replica.successesIgnored++;
+    if (!isPinned(session, replica)) {
+      replica.errors.add(false, nowNanos);
+    }
     if (!replica.times.add(tookNanos, nowNanos)) {
       return;
     }
     var others =
         ready.stream()
             .filter(each -> each != replica && !isSkipped(each, nowNanos))
+            // A slow response is better than an error.
+            .filter(each -> !each.errors.isHigh() && !each.errors.ejection.isOnTrial())
             .mapToLong(each -> each.times.meanNanos())
             .filter(mean -> mean > 0)
             .summaryStatistics();
-    // At least half of the replicas stay, or they would be the next to be overloaded.
-    var mayPause = 2 * others.getCount() >= ready.size();
-    replica.times.judge(mayPause ? (long) others.getAverage() : 0, nowNanos);
+    replica.times.judge(areEnough(others.getCount()) ? (long) others.getAverage() : 0, nowNanos);
+  }
+
+  /// Counts a server error. Its response time does not count, or a replica that fails fast would
+  /// make the others look slow.
+  ///
+  /// @return whether this ejects a replica that was in good standing
+  public synchronized boolean answeredWithError(
+      Replica replica, ReplicaSession session, long nowNanos) {
+    if (isPinned(session, replica)) {
+      return false;
+    }
+    var errors = replica.errors;
+    var isOnTrial = errors.ejection.isOnTrial();
+    if (!isOnTrial && !errors.isHigh()) {
+      replica.successesIgnored = successes;
+    }
+    errors.add(true, nowNanos);
+    if (!errors.isHigh() || successes - replica.successesIgnored < SUCCESSES_MIN) {
+      return false;
+    }
+    replica.successesIgnored = successes;
+    var better =
+        ready.stream()
+            .filter(each -> each != replica && !isSkipped(each, nowNanos))
+            .filter(each -> errors.isFarAbove(each.errors))
+            .count();
+    if (!areEnough(better)) {
+      return false;
+    }
+    errors.eject(nowNanos);
+    return !isOnTrial;
+  }
+
+  /// Whether the client chose the replica. Its errors then allow no comparison, because the other
+  /// replicas never get its requests.
+  private static boolean isPinned(ReplicaSession session, Replica replica) {
+    var preferred = session.preferred();
+    return session.affinity() != null || (preferred != null && preferred.test(replica.taskId));
+  }
+
+  /// At least half of the replicas stay, or they would be the next to be overloaded.
+  private boolean areEnough(long staying) {
+    return 2 * staying >= ready.size();
   }
 
   private static boolean isSkipped(Replica replica, long nowNanos) {
-    return replica.avoided(nowNanos) || replica.times.isAside(nowNanos);
+    return replica.avoided(nowNanos)
+        || replica.times.isAside(nowNanos)
+        || replica.errors.ejection.isActive(nowNanos);
   }
 
   /// Returns the least loaded replica on the node instead of `usual`, unless that one is busy: it
-  /// has several requests, and has become much slower than `usual`.
+  /// has several requests, and has become much slower than `usual`. One with many errors gets only
+  /// its usual turn, which shows whether the others do better.
   private @Nullable Replica orNearby(
       @Nullable Replica usual,
       @Nullable InetAddress node,
@@ -145,6 +203,7 @@ public final class EndpointPool {
     for (int i = 0; i < nearby.size(); i++) {
       var each = nearby.get(Math.floorMod(nearbyTurn + i, nearby.size()));
       if (!isSkipped(each, nowNanos)
+          && !each.errors.isHigh()
           && !tried.contains(each)
           && (best == null || each.sessions.size() < best.sessions.size())) {
         best = each;

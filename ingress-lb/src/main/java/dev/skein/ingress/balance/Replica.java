@@ -15,10 +15,15 @@ public final class Replica {
   final Set<ReplicaSession> sessions = new HashSet<>();
 
   final ResponseTimes times = new ResponseTimes();
+  final ErrorRate errors = new ErrorRate();
   Endpoint endpoint;
   boolean lost;
   int failures;
   long avoidUntilNanos;
+
+  /// How many of the pool's successful responses don't show that others do better than this
+  /// replica: its own, and all before its error rate became high or was last compared.
+  long successesIgnored;
 
   Replica(Endpoint endpoint, TaskConnections load) {
     this.endpoint = endpoint;

@@ -1,7 +1,5 @@
 package dev.skein.ingress.balance;
 
-import dev.skein.common.time.Backoff;
-import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /// How long one replica takes to begin its answers, and whether it is set aside for that. Its
@@ -20,13 +18,11 @@ final class ResponseTimes {
   private static final int RUN_ON_TRIAL = 2;
 
   private static final int MEAN_WEIGHT = 16;
-  private static final Backoff PAUSES = new Backoff(Duration.ofSeconds(2), Duration.ofSeconds(30));
 
+  private final Ejection ejection = new Ejection();
   private long meanNanos;
   private int run;
   private long fastestOfRun = Long.MAX_VALUE;
-  private int pauses;
-  private long asideUntilNanos;
 
   /// Counts an answer, and returns whether that ends a run of answers that could be too slow.
   boolean add(long nanos, long nowNanos) {
@@ -39,7 +35,7 @@ final class ResponseTimes {
       return false;
     }
     fastestOfRun = Math.min(fastestOfRun, nanos);
-    return ++run >= (pauses > 0 ? RUN_ON_TRIAL : RUN);
+    return ++run >= (ejection.isOnTrial() ? RUN_ON_TRIAL : RUN);
   }
 
   /// Judges the run that has ended, by the mean of the other replicas; 0 if that is unknown.
@@ -48,19 +44,19 @@ final class ResponseTimes {
       acquit();
       return;
     }
-    asideUntilNanos = nowNanos + PAUSES.delay(pauses++).toNanos();
+    ejection.begin(nowNanos);
     run = 0;
     fastestOfRun = Long.MAX_VALUE;
   }
 
   private void acquit() {
-    pauses = 0;
+    ejection.clear();
     run = 0;
     fastestOfRun = Long.MAX_VALUE;
   }
 
   boolean isAside(long nowNanos) {
-    return pauses > 0 && asideUntilNanos - nowNanos > 0;
+    return ejection.isActive(nowNanos);
   }
 
   /// 0 before the first answer.

@@ -279,8 +279,9 @@ final class Exchange {
       }
       ExchangeAccounting.countAnswer(loop, used.target, status, failure);
       used.target.latency.addNanos(loop.now() - arrivedNanos);
-      // A replica that fails fast must not make the others look slow.
-      if (status < 500) {
+      if (status >= 500 || (last && ErrorPages.isGrpcServerError(response))) {
+        used.answeredWithError();
+      } else {
         used.answered(loop.now() - movedNanos);
       }
       if (switches && visit != null) {
@@ -395,7 +396,12 @@ final class Exchange {
 
   /// Fails because of the present replica.
   void fail(HttpResponseStatus error, GatewayCause cause) {
-    fail(error, requireNonNull(dispatch).blame(cause));
+    var used = requireNonNull(dispatch);
+    // A replica may give up a request whose client has gone.
+    if (state == State.WAITING && !clientEnded) {
+      used.answeredWithError();
+    }
+    fail(error, used.blame(cause));
   }
 
   void fail(HttpResponseStatus error, GatewayCause.At cause) {

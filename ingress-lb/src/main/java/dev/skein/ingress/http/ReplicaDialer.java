@@ -17,6 +17,8 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// Finds a replica for an exchange: tries one after another, and holds the request while none
 /// answers.
@@ -24,6 +26,7 @@ import org.jspecify.annotations.Nullable;
 /// Only an exchange counts as open on a replica, so a drain never waits for an idle client. Any
 /// thread may call the methods of [ReplicaSession].
 final class ReplicaDialer implements ReplicaSession {
+  private static final Logger LOG = LoggerFactory.getLogger(ReplicaDialer.class);
   private static final GatewayCause.At NO_REPLICA =
       new GatewayCause.At(GatewayCause.NO_REPLICA, null);
 
@@ -174,7 +177,18 @@ final class ReplicaDialer implements ReplicaSession {
 
   /// The replica has begun its answer, this long after the last byte of the request.
   void answered(long tookNanos) {
-    settings.pool().answered(Objects.requireNonNull(replica), tookNanos, loop.now());
+    settings.pool().answered(Objects.requireNonNull(replica), this, tookNanos, loop.now());
+  }
+
+  /// The replica has sent a server error, or no response.
+  void answeredWithError() {
+    var failed = Objects.requireNonNull(replica);
+    if (settings.pool().answeredWithError(failed, this, loop.now())) {
+      LOG.warn(
+          "task {} of service {} is ejected, because it fails far more often than the others",
+          failed.taskId,
+          target.serviceId);
+    }
   }
 
   /// Gives up the replica and tries another.

@@ -8,6 +8,7 @@ import io.netty.handler.codec.http.FullHttpResponse;
 import io.netty.handler.codec.http.HttpHeaderNames;
 import io.netty.handler.codec.http.HttpMethod;
 import io.netty.handler.codec.http.HttpRequest;
+import io.netty.handler.codec.http.HttpResponse;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import io.netty.handler.codec.http.HttpVersion;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +44,15 @@ public final class ErrorPages {
     return type != null
         && type.regionMatches(true, 0, GRPC, 0, GRPC.length())
         && !type.startsWith("-", GRPC.length());
+  }
+
+  /// Whether the headers end a gRPC call with a status that blames the server: `UNKNOWN`,
+  /// `INTERNAL`, `UNAVAILABLE` or `DATA_LOSS`.
+  public static boolean isGrpcServerError(HttpResponse response) {
+    return switch (response.headers().get("grpc-status", "")) {
+      case "2", "13", "14", "15" -> true;
+      default -> false;
+    };
   }
 
   static FullHttpResponse text(

@@ -42,7 +42,7 @@ class SlowReplicaTest {
       now += 10 * MILLI;
       var request = new Request(i, nearby);
       var replica = pool.acquire(request, now, List.of());
-      pool.answered(replica, millis.applyAsLong(replica.taskId) * MILLI, now);
+      pool.answered(replica, request, millis.applyAsLong(replica.taskId) * MILLI, now);
       pool.release(replica, request);
       counts.merge(replica.taskId, 1, Integer::sum);
     }

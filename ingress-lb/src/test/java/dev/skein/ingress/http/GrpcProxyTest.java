@@ -83,6 +83,25 @@ class GrpcProxyTest {
   }
 
   @Test
+  void aReplicaThatIsUnavailableIsEjectedButOneThatRejectsRequestsIsNot() throws Exception {
+    front.serve(route(), server("a", 100), server("b", 100));
+    assertThat(failuresOf100("ABORTED at b")).isEqualTo(50);
+    assertThat(failuresOf100("UNAVAILABLE at b")).isBetween(8, 25);
+  }
+
+  private int failuresOf100(String text) {
+    int failures = 0;
+    for (int i = 0; i < 100; i++) {
+      try {
+        var _ = unary(text);
+      } catch (StatusRuntimeException _) {
+        failures++;
+      }
+    }
+    return failures;
+  }
+
+  @Test
   void aStatusArrivesWithItsTrailers() {
     assertThatThrownBy(() -> unary("fail"))
         .isInstanceOfSatisfying(
@@ -217,6 +236,10 @@ class GrpcProxyTest {
             trailers.put(REASON, "asked");
             failed = true;
             out.onError(Status.ABORTED.asException(trailers));
+          }
+          case String text when text.endsWith(" at " + name) -> {
+            failed = true;
+            out.onError(Status.Code.valueOf(text.split(" ", -1)[0]).toStatus().asException());
           }
           default -> out.onNext(StringValue.of(name + message.getValue()));
         }

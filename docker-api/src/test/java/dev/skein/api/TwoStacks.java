@@ -119,7 +119,12 @@ final class TwoStacks implements AutoCloseable {
     bootstrap();
     var loop =
         new ControlLoop(
-            store, () -> Planners.create(ids), clock, new LoopMetrics(System::nanoTime), _ -> {});
+            store,
+            () -> Planners.create(ids),
+            clock,
+            System::nanoTime,
+            new LoopMetrics(System::nanoTime),
+            _ -> {});
     try (loop) {
       loop.start(false);
       ok("POST", "/networks/create", "{\"Name\": \"proxy\", \"Driver\": \"overlay\"}");

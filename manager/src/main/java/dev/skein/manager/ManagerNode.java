@@ -537,7 +537,12 @@ public final class ManagerNode implements AutoCloseable {
     public void begin() {
       loop =
           new ControlLoop(
-              store, () -> Planners.create(ids), config.clock(), planning, owner::failed);
+              store,
+              () -> Planners.create(ids),
+              config.clock(),
+              config.nanoTime(),
+              planning,
+              owner::failed);
       loop.start(leaderAbsence.followsStandstill());
     }
 

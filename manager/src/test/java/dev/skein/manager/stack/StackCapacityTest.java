@@ -206,6 +206,34 @@ class StackCapacityTest extends ReviewedStack {
   }
 
   @Test
+  void pairsThatMoveToOneNodeGoOnlyAsFarAsTheyFit() throws Rejection {
+    spec("vpn").getUpdateConfigBuilder().setParallelism(2);
+    deployPairs(1, 2);
+    var like = world.state().node("a").getDescription().toBuilder();
+    world.node("c", node -> node.setDescription(like.setHostname("c")));
+    pin("vpn", "c");
+    assertThat(losses()).hasSize(1);
+
+    deploy();
+    world.passWorking(Duration.ofMinutes(1));
+    assertThat(running("vpn")).hasSize(2);
+    assertThat(running("app")).hasSize(2).anyMatch(task -> task.getNodeId().equals("c"));
+  }
+
+  @Test
+  void aTaskAndItsSidecarMoveTogether() throws Rejection {
+    pin("vpn", "a");
+    pin("app", "a");
+    deployPairs(0.5, 0.5);
+    pin("vpn", "b");
+    pin("app", "b");
+    assertThat(losses()).isEmpty();
+
+    deployed();
+    assertThat(running("app")).extracting(Task::getNodeId).containsExactly("b", "b");
+  }
+
+  @Test
   void aSidecarIsReplacedOnlyIfItsSuccessorFitsBesideItsOwnOwner() throws Rejection {
     size("filler", 2);
     pin("filler", "a");

@@ -362,6 +362,12 @@ final class RaftLogCheck {
     repairs.add(
         removed -> {
           LOG.warn("{}: entry {} was being written when the machine stopped", segment.file, index);
+          if (!later.isEmpty()) {
+            LOG.warn(
+                "{} intact entries after it are removed from the log too. If this is the only"
+                    + " manager, check that your last changes are in effect",
+                later.size());
+          }
           removed.truncate(segment.file, position, !later.isEmpty());
         });
   }

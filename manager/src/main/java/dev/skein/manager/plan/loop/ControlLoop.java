@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,6 +39,7 @@ public final class ControlLoop implements AutoCloseable {
   private final ClusterStore store;
   private final Supplier<List<Planner>> planners;
   private final InstantSource clock;
+  private final LongSupplier nanoTime;
   private final Consumer<Throwable> onBug;
   private final LoopMetrics metrics;
   private final Thread thread;
@@ -47,18 +49,21 @@ public final class ControlLoop implements AutoCloseable {
   /// Creates a loop that does nothing until [#start].
   ///
   /// @param planners creates new planners in running order, see [Planners]
+  /// @param nanoTime a monotonic clock in nanoseconds, which shows when `clock` jumps
   /// @param onBug called on the loop's thread when a planner failed; the process should end rather
   ///   than leave the cluster without planning
   public ControlLoop(
       ClusterStore store,
       Supplier<List<Planner>> planners,
       InstantSource clock,
+      LongSupplier nanoTime,
       LoopMetrics metrics,
       Consumer<Throwable> onBug) {
     this.metrics = metrics;
     this.store = store;
     this.planners = planners;
     this.clock = clock;
+    this.nanoTime = nanoTime;
     this.onBug = onBug;
     this.thread = Thread.ofPlatform().name("skein-control-loop").unstarted(this::run);
   }
@@ -107,6 +112,7 @@ public final class ControlLoop implements AutoCloseable {
     catchUp();
     try (var watch = store.watch(() -> LockSupport.unpark(thread))) {
       var core = new ControlCore(planners.get(), watch.initial(), afterStandstill);
+      var origin = origin(clock.instant());
       while (!closed) {
         if (!core.hasWork(clock.instant()) && !observe(watch, core)) {
           sleepUntil(core);
@@ -114,9 +120,22 @@ public final class ControlLoop implements AutoCloseable {
         }
         LockSupport.parkNanos(DEBOUNCE.toNanos());
         observe(watch, core);
-        propose(metrics.round(core, clock.instant()), watch, core);
+        var now = clock.instant();
+        var before = origin;
+        origin = origin(now);
+        if (origin.isAfter(before.plus(ControlCore.CLOCK_SKEW_MAX))) {
+          LOG.warn("The clock has jumped forward, so the timers of automatic remedies restart");
+          core = new ControlCore(planners.get(), core.state(), true);
+        }
+        propose(metrics.round(core, now), watch, core);
       }
     }
+  }
+
+  /// The time at which the monotonic clock was 0. It moves when the clock is set, as by NTP after a
+  /// boot, or when the machine was suspended. No leader has watched the time in between.
+  private Instant origin(Instant now) {
+    return now.minusNanos(nanoTime.getAsLong());
   }
 
   /// Waits until everything that earlier leaders left in the log is applied here.

@@ -38,6 +38,10 @@ public final class ReapPlanner implements Planner {
   /// How long a node is down before its tasks are orphaned. SwarmKit's value.
   public static final Duration ORPHAN_AFTER = Duration.ofHours(24);
 
+  /// How much of that a leader must have watched without a break. If it had to be all, a manager
+  /// that restarts daily would never orphan a task.
+  public static final Duration ORPHAN_WATCHED = Duration.ofHours(1);
+
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, now);
@@ -133,7 +137,9 @@ public final class ReapPlanner implements Planner {
     }
 
     private Instant orphanAt(Node node) {
-      return downSince(node).plus(ORPHAN_AFTER);
+      var due = Times.instant(node.getStatus().getSince()).plus(ORPHAN_AFTER);
+      var watched = downSince(node).plus(ORPHAN_WATCHED);
+      return due.isAfter(watched) ? due : watched;
     }
 
     private Instant downSince(Node node) {

@@ -1,6 +1,7 @@
 package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.service.SharedNamespaces;
@@ -41,6 +42,14 @@ public final class NamespaceAffinity {
   /// Whether a task that is to run has joined this task's namespaces.
   public static boolean isJoined(ClusterState state, Service service, Task task) {
     return !joiners(state, service, task).isEmpty();
+  }
+
+  /// Returns the id of the node that an owner's slot is going to have, or "" if that is unknown.
+  public static String nextNodeOf(ClusterState state, Task owner) {
+    return SlotHistory.of(state, Slot.of(owner)).filling().reversed().stream()
+        .map(next -> next.getNodeId().isEmpty() ? next.getHeldNodeId() : next.getNodeId())
+        .findFirst()
+        .orElse("");
   }
 
   /// The tasks that are to run, and have joined this task's namespaces.

@@ -4,6 +4,7 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.node.state.SickNodes;
 import dev.skein.manager.plan.allocate.AddressPlanner;
 import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotData;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -19,8 +20,10 @@ import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -37,6 +40,8 @@ public final class SuccessorTrial {
       new HashMap<>();
   // Why no node has had room for a group. Until room is made, only a slot's own nodes can help.
   private final Map<NodeReservations.Group, String> exhausted = new HashMap<>();
+  // The services whose stopping tasks [#bookFollowers] has examined.
+  private final Set<String> booked = new HashSet<>();
   private @Nullable Boolean trustsConditions;
 
   /// The result of a trial.
@@ -57,7 +62,9 @@ public final class SuccessorTrial {
   }
 
   /// A node that takes the successor once the tasks that it replaces have stopped.
-  public record Place(Successor successor, Node node) implements Result {}
+  ///
+  /// @param tasks the successor, and the tasks that will follow it because they join its namespaces
+  public record Place(Successor successor, Node node, List<Task> tasks) implements Result {}
 
   /// @param reason why no node takes the successor, worded like the reason of a pending task
   public record NoPlace(String reason) implements Result {}
@@ -80,10 +87,43 @@ public final class SuccessorTrial {
 
   /// Looks for a node for a successor. Changes nothing.
   public Result find(Successor successor) {
-    successor.gone().forEach(board::forget);
+    bookFollowers(successor.service());
+    var gone = leaving(successor);
+    gone.forEach(board::forget);
     var result = search(successor);
-    successor.gone().forEach(board::restore);
+    gone.forEach(board::restore);
     return result;
+  }
+
+  /// The tasks that free their capacity: the slot's own, and those that have joined them.
+  private List<Task> leaving(Successor successor) {
+    return Stream.concat(successor.gone().stream(), joiners(successor).stream()).toList();
+  }
+
+  private List<Task> joiners(Successor successor) {
+    return successor.gone().stream()
+        .filter(TaskStates::isPlaced)
+        .flatMap(old -> NamespaceAffinity.joiners(state, successor.service(), old).stream())
+        .toList();
+  }
+
+  /// A task that has joined a stopping task still runs, but is about to follow that one's
+  /// successor.
+  private void bookFollowers(Service service) {
+    if (!booked.add(service.getId())) {
+      return;
+    }
+    for (var old : state.tasksOfService(service.getId())) {
+      var joiners =
+          ClusterOccupancy.isStopping(old)
+              ? NamespaceAffinity.joiners(state, service, old)
+              : List.<Task>of();
+      var next = joiners.isEmpty() ? null : state.node(NamespaceAffinity.nextNodeOf(state, old));
+      if (next != null) {
+        joiners.forEach(joiner -> board.add(joiner, next.getId()));
+        joiners.forEach(joiner -> board.remove(joiner, joiner.getNodeId()));
+      }
+    }
   }
 
   /// Looks for nodes for successors that each need what another's predecessor has, as when two
@@ -93,19 +133,19 @@ public final class SuccessorTrial {
   public List<Place> findTogether(List<Successor> successors) {
     var left = successors.stream().limit(TOGETHER_MAX).toList();
     while (left.size() > 1) {
-      var gone = left.stream().flatMap(each -> each.gone().stream()).toList();
+      var gone = left.stream().flatMap(each -> leaving(each).stream()).distinct().toList();
       gone.forEach(this::forget);
       var places = new ArrayList<Place>();
-      var assigned = new ArrayList<Task>();
+      var assigned = new ArrayList<Map.Entry<Task, Node>>();
       for (var successor : left) {
         if (search(successor) instanceof Place place) {
           places.add(place);
-          assigned.add(board.assign(successor.task(), place.node()));
+          for (var task : place.tasks()) {
+            assigned.add(Map.entry(board.assign(task, place.node()), place.node()));
+          }
         }
       }
-      for (var i = 0; i < places.size(); i++) {
-        board.remove(assigned.get(i), places.get(i).node().getId());
-      }
+      assigned.forEach(each -> board.remove(each.getKey(), each.getValue().getId()));
       gone.forEach(board::restore);
       exhausted.clear();
       if (places.size() == left.size()) {
@@ -118,8 +158,8 @@ public final class SuccessorTrial {
 
   /// Makes later trials see the successor in place of the tasks that it replaces.
   public void take(Place place) {
-    place.successor().gone().forEach(this::forget);
-    var _ = board.assign(place.successor().task(), place.node());
+    leaving(place.successor()).forEach(this::forget);
+    place.tasks().forEach(task -> board.assign(task, place.node()));
   }
 
   /// Makes later trials see a task as gone.
@@ -136,20 +176,36 @@ public final class SuccessorTrial {
     if (lack != null) {
       return new NoPlace(lack);
     }
-    var joiners =
-        successor.gone().stream()
-            .filter(TaskStates::isPlaced)
-            .flatMap(old -> NamespaceAffinity.joiners(state, successor.service(), old).stream())
-            .toList();
-    var candidates = candidates(successor.service(), task);
-    joiners.forEach(board::forget);
-    var result =
-        search(successor, candidates, Stream.concat(Stream.of(task), joiners.stream()).toList());
-    joiners.forEach(board::restore);
-    return result;
+    var wait = waitForData(successor);
+    if (wait != null) {
+      return new NoPlace(wait);
+    }
+    var tasks = Stream.concat(Stream.of(task), joiners(successor).stream()).toList();
+    return search(successor, candidates(successor.service(), task), tasks);
   }
 
-  /// @param tasks the successor, and the tasks that will follow it because they join its namespaces
+  /// A replica does not leave its local data for a node's passing trouble.
+  private @Nullable String waitForData(Successor successor) {
+    if (successor.gone().isEmpty()) {
+      return null;
+    }
+    var last = successor.gone().getLast();
+    var next = SlotData.passOn(state, successor.service(), last, successor.task().toBuilder());
+    var node = state.node(next.getDataNodeId());
+    if (node == null
+        || NodeStates.isDown(node)
+        || !board.requirementsOf(next.build()).constraintsHold(node)) {
+      return null;
+    }
+    var trouble =
+        !NodeStates.isReady(node)
+            ? "is reconnecting"
+            : TaskStates.isRunning(last) && failsStarts(node) ? "can't start tasks" : null;
+    return trouble == null
+        ? null
+        : "node %s, which has its local data, %s".formatted(NodeNames.of(node), trouble);
+  }
+
   private Result search(Successor successor, Candidates candidates, List<Task> tasks) {
     var isFree = candidates.nodes().size() == state.nodes().size();
     var isRunning = successor.slot().tasks(state).stream().anyMatch(TaskStates::isRunning);
@@ -159,7 +215,7 @@ public final class SuccessorTrial {
           && !TaskStates.isTerminal(old.getStatus().getState())
           && (isFree || candidates.nodes().contains(node))
           && refusalOf(sheltering(node, old), tasks, isRunning) == null) {
-        return new Place(successor, node);
+        return new Place(successor, node, tasks);
       }
     }
     var group = ClusterOccupancy.group(tasks.getFirst());
@@ -177,11 +233,11 @@ public final class SuccessorTrial {
       } else if (NodeConditions.isSick(node)) {
         unhealthy = node;
       } else {
-        return new Place(successor, node);
+        return new Place(successor, node, tasks);
       }
     }
     if (unhealthy != null) {
-      return new Place(successor, unhealthy);
+      return new Place(successor, unhealthy, tasks);
     }
     var reason =
         refusals.text(
@@ -199,21 +255,23 @@ public final class SuccessorTrial {
 
   /// @param isRunning whether the slot has a running task to lose
   private @Nullable NodeFilter refusalOf(Node node, List<Task> tasks, boolean isRunning) {
-    var refusal = board.refusalOf(node, tasks);
+    var refusal = board.refusalOf(node, tasks.subList(0, 1));
+    if (refusal == null && tasks.size() > 1) {
+      // The candidates suit the joiners' next constraints, which a deployment may be changing too.
+      refusal = board.lackOfRoom(node, tasks);
+    }
     if (refusal != null && refusal != NodeFilter.STARTING) {
       return refusal;
     }
-    return isRunning && NodeConditions.failsStarts(node) && trustsConditions()
-        ? NodeFilter.UNHEALTHY
-        : null;
+    return isRunning && failsStarts(node) ? NodeFilter.UNHEALTHY : null;
   }
 
   /// If most nodes look unhealthy, or the only one does, the update may be the remedy.
-  private boolean trustsConditions() {
+  private boolean failsStarts(Node node) {
     if (trustsConditions == null) {
       trustsConditions = state.nodes().size() > 1 && !SickNodes.areMost(state);
     }
-    return trustsConditions;
+    return trustsConditions && NodeConditions.failsStarts(node);
   }
 
   /// Returns the nodes to which the scheduler would limit a task of the service.

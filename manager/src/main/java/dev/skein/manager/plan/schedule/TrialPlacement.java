@@ -5,6 +5,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -65,6 +66,19 @@ public final class TrialPlacement {
       refusal = refusalOf(node, tasks.subList(1, tasks.size()));
       remove(assigned, node.getId());
     }
+    return refusal;
+  }
+
+  /// Returns why the node has no room for all these tasks, whatever else they require of it.
+  @Nullable NodeFilter lackOfRoom(Node node, List<Task> tasks) {
+    use(node.getId());
+    var assigned = new ArrayList<Task>();
+    NodeFilter refusal = null;
+    for (var i = 0; i < tasks.size() && refusal == null; i++) {
+      refusal = occupancy.refusalOf(node, tasks.get(i), requirementsOf(tasks.get(i)));
+      assigned.add(assign(tasks.get(i), node));
+    }
+    assigned.forEach(task -> remove(task, node.getId()));
     return refusal;
   }
 

@@ -66,13 +66,11 @@ public final class SharedNamespacePlanner implements Planner {
     return plan.build();
   }
 
-  /// Returns the id of the node that the task's owner is going to have, or "" if that is unknown.
   private static String nextNodeOfOwner(ClusterState state, Task task) {
     return SharedNamespaces.owners(task.getNamespaceOwners()).stream()
         .map(state::task)
         .filter(Objects::nonNull)
-        .flatMap(owner -> SlotHistory.of(state, Slot.of(owner)).filling().reversed().stream())
-        .map(next -> next.getNodeId().isEmpty() ? next.getHeldNodeId() : next.getNodeId())
+        .map(owner -> NamespaceAffinity.nextNodeOf(state, owner))
         .findFirst()
         .orElse("");
   }

@@ -45,7 +45,7 @@ class WatchedTimePlannerTest {
     world.nodeState("a", NodeState.NODE_STATE_DOWN);
 
     assertComesOnlyAfter(
-        ReapPlanner.ORPHAN_AFTER,
+        ReapPlanner.ORPHAN_WATCHED,
         () -> world.task(lost).getStatus().getState() == TaskState.TASK_STATE_ORPHANED);
   }
 

@@ -8,9 +8,11 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.Planner;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
@@ -75,11 +77,16 @@ class ControlLoopTest {
   }
 
   private ControlLoop loop() {
+    return loop(InstantSource.system());
+  }
+
+  private ControlLoop loop(InstantSource clock) {
     var ids = new IdSource(new Random(1));
     return new ControlLoop(
         store,
         () -> Planners.create(ids),
-        InstantSource.system(),
+        clock,
+        System::nanoTime,
         new LoopMetrics(() -> 0),
         bugs::add);
   }
@@ -116,6 +123,25 @@ class ControlLoopTest {
       scaled.getSpecBuilder().getModeBuilder().getReplicatedBuilder().setReplicas(5);
       commit(ChangeSets.update(scaled.build()));
       await(assigned(5));
+    }
+    assertThat(bugs).isEmpty();
+  }
+
+  @Test
+  void timersRestartWhenTheClockJumpsForward() throws Exception {
+    var cluster = Cluster.newBuilder().setId("cluster").setFeatureLevel(FeatureLevels.PROGRAM);
+    commit(ChangeSets.create(cluster.build()));
+    create(1);
+    var days = new AtomicInteger();
+    try (var loop =
+        loop(() -> InstantSource.system().instant().plus(Duration.ofDays(days.get())))) {
+      loop.start(false);
+      await(assigned(1));
+      assertThat(store.state().cluster().hasWatchedSince()).isFalse();
+
+      days.set(1);
+      commit(ChangeSets.create(aNode("b")));
+      await(state -> state.cluster().hasWatchedSince());
     }
     assertThat(bugs).isEmpty();
   }
@@ -222,6 +248,7 @@ class ControlLoopTest {
             store,
             () -> List.of(broken),
             InstantSource.system(),
+            System::nanoTime,
             new LoopMetrics(() -> 0),
             bugs::add)) {
       loop.start(false);

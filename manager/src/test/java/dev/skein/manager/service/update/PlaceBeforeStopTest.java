@@ -255,6 +255,30 @@ class PlaceBeforeStopTest {
     assertThat(status().getWaiting()).contains("tasks can't start on 1 node");
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aReplicaWaitsForTheNodeWithItsBindMount(boolean isReconnecting) {
+    var spec = replicated("web", 1);
+    spec.getTaskTemplateBuilder()
+        .getContainerSpecBuilder()
+        .addMountsBuilder()
+        .setSource("/srv/data")
+        .setTarget("/data");
+    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
+    for (var name : List.of("a", "b")) {
+      world.node(
+          name,
+          it ->
+              it.setDescription(it.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM)));
+    }
+    world.create(spec).work();
+    var _ = isReconnecting ? world.nodeState("a", NodeState.NODE_STATE_UNKNOWN) : fillDiskOfA();
+    world.newArgs("web", "new").passWorking(MINUTE);
+
+    assertThat(runningVersions()).containsExactly(1L);
+    assertThat(status().getWaiting()).contains("node a, which has its local data");
+  }
+
   @Test
   void anUnhealthyNodeDoesNotBlockTheUpdateOfAReplicaThatIsDown() {
     world.cluster(5).featureLevel(FeatureLevels.PROGRAM);

@@ -96,6 +96,15 @@ class ProjectDataTest extends StackWorld {
   }
 
   @Test
+  void aReplicaLeavesItsEmptyAnonymousVolumeIfItKeepsFailingThere() throws Rejection {
+    mount("db", "");
+    deployedOnB();
+    crash("db");
+    crash("db");
+    assertThat(nodes("db")).containsExactly("a");
+  }
+
+  @Test
   void aReplicaThatHasWrittenWaitsForItsAnonymousVolume() throws Rejection {
     mount("db", "");
     deployedOnB();

@@ -8,6 +8,7 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.volume.state.VolumeJobs;
@@ -249,6 +250,7 @@ public final class SchedulePlanner implements Planner {
       var requirements = occupancy.requirementsOf(group, state);
       var shared = affinity.choice(group, occupancy);
       if (requirements.refusalOf(node) != null
+          || SlotFailures.avoided(task, now).contains(node.getId())
           || (shared != null && shared.excludes(node))
           || holds.reason(task, "") != null
           || holds.reason(task, node.getId()) != null) {

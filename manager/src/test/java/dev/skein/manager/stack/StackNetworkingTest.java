@@ -9,7 +9,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.node.NodeConditions;
+import dev.skein.proto.v1.NodeAilment;
 import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeChecks;
+import dev.skein.proto.v1.NodePart;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.TaskState;
@@ -72,6 +76,21 @@ final class StackNetworkingTest extends StackWorld {
       assertThat(task("vpn").getNodeId()).isEqualTo(node);
       assertJoined("app", "vpn");
     }
+  }
+
+  @Test
+  void anOwnerStartsOnAnUnhealthyNodeIfItsJoinerMayRunNowhereElse() throws Rejection {
+    var full = NodeConditions.of(NodePart.NODE_PART_DISK, NodeAilment.NODE_AILMENT_FULL, "full");
+    world.node(
+        "a",
+        node ->
+            node.setDescription(
+                node.getDescription().toBuilder()
+                    .setChecks(NodeChecks.newBuilder().addConditions(full))));
+    join("app", "vpn");
+    confine("app", "a");
+    deployed();
+    assertJoined("app", "vpn");
   }
 
   @Test

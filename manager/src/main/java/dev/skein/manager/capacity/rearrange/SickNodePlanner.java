@@ -8,6 +8,7 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
+import dev.skein.manager.plan.schedule.SuccessorTrial;
 import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
@@ -63,12 +64,14 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
     private final ClusterState state;
     private final Instant now;
     private final TrialPlacement board;
+    private final SuccessorTrial trial;
     private final Plan.Builder plan = Plan.builder();
 
     Round(ClusterState state, Instant now) {
       this.state = state;
       this.now = now;
       this.board = new TrialPlacement(state);
+      this.trial = new SuccessorTrial(state, board);
     }
 
     void look(Task task, Node node, SlotHistory history) {
@@ -86,7 +89,7 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
         plan.wake(key, due);
         return;
       }
-      var target = SickNodes.areMost(state) ? Optional.<Node>empty() : target(task);
+      var target = SickNodes.areMost(state) ? Optional.<Node>empty() : target(service, task);
       if (target.isEmpty() || !(isUnstarted || MovableTasks.isMovable(task, state))) {
         plan.wake(key, now.plus(LOOK_AGAIN));
       } else if (isUnstarted) {
@@ -139,10 +142,13 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
       }
     }
 
-    private Optional<Node> target(Task task) {
+    /// Only a node that the scheduler would choose, or it would put an unstarted task right back.
+    private Optional<Node> target(Service service, Task task) {
+      var allowed = trial.nodesForSuccessorOf(service, task);
       var failed = SlotFailures.nodesOf(state, task.getServiceId(), now);
       return MovableTasks.usableNodes(state).stream()
           .filter(node -> board.mayTake(node, task))
+          .filter(node -> allowed.size() == state.nodes().size() || allowed.contains(node))
           .min(
               Comparator.comparing((Node node) -> failed.contains(node.getId()))
                   .thenComparing(MovableTasks.leastLoaded(board, task)));

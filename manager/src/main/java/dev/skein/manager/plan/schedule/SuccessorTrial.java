@@ -279,6 +279,14 @@ public final class SuccessorTrial {
     return candidates(service, task).nodes();
   }
 
+  /// Returns the nodes to which the scheduler would limit the next task of a replica.
+  public Collection<Node> nodesForSuccessorOf(Service service, Task task) {
+    board.forget(task);
+    var nodes = nodesFor(service, task.toBuilder().clearNodeId().build());
+    board.restore(task);
+    return nodes;
+  }
+
   private Candidates candidates(Service service, Task task) {
     var asked = board.requirementsOf(task);
     var home =

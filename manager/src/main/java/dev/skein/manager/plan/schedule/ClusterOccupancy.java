@@ -7,6 +7,7 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.Task;
@@ -227,7 +228,29 @@ final class ClusterOccupancy {
       return refusal;
     }
     var others = ofNode.values().stream().filter(each -> !each.getId().equals(taskId)).toList();
-    return fitsBeside(others, node, group.serviceId(), asked) ? null : NodeFilter.HELD;
+    return fitsBeside(others, node, group.serviceId(), asked)
+            && use.canClaim(node, asked, namesHeld(node, taskId))
+        ? null
+        : NodeFilter.HELD;
+  }
+
+  /// Returns the generic resources that a task gets on a node that has room for it.
+  List<GenericResource> claim(Node node, Task task, NodeRequirements asked) {
+    return of(node.getId()).claim(node, asked, namesHeld(node, task.getId()));
+  }
+
+  /// The generic resources that other tasks ask for by name, and for which the node holds capacity.
+  private List<GenericResource> namesHeld(Node node, String taskId) {
+    var ofNode = holders.get(node.getId());
+    if (ofNode == null) {
+      return List.of();
+    }
+    return ofNode.values().stream()
+        .filter(each -> !each.getId().equals(taskId))
+        .flatMap(
+            each -> requirementsOf(each, state).reservations().getGenericResourcesList().stream())
+        .filter(GenericResource::hasNamedResourceSpec)
+        .toList();
   }
 
   /// Whether one more task fits once these successors have taken their predecessors' places.

@@ -115,8 +115,24 @@ final class NodeReservations {
   }
 
   /// The generic resources that one more such task gets.
-  List<GenericResource> claim(Node node, NodeRequirements requirements) {
-    return genericUse.claim(node.getDescription().getResources(), requirements.reservations());
+  ///
+  /// @param held named resources that it must leave to other tasks
+  List<GenericResource> claim(
+      Node node, NodeRequirements requirements, List<GenericResource> held) {
+    genericUse.account(held, 1);
+    var claimed =
+        genericUse.claim(node.getDescription().getResources(), requirements.reservations());
+    genericUse.account(held, -1);
+    return claimed;
+  }
+
+  /// Whether enough generic resources are free for [#claim].
+  boolean canClaim(Node node, NodeRequirements requirements, List<GenericResource> held) {
+    genericUse.account(held, 1);
+    var scarce =
+        genericUse.shortOf(node.getDescription().getResources(), requirements.reservations());
+    genericUse.account(held, -1);
+    return scarce == null;
   }
 
   /// The resource that is too scarce for one more task, in words, for example `0.5 of 4 CPUs are
@@ -173,7 +189,7 @@ final class NodeReservations {
   boolean hasRoomBeside(Node node, NodeRequirements asked, List<NodeRequirements> others) {
     var claims = new ArrayList<List<GenericResource>>();
     for (var other : others) {
-      claims.add(claim(node, other));
+      claims.add(claim(node, other, List.of()));
       reserve(other, claims.getLast(), 1);
     }
     var fits =

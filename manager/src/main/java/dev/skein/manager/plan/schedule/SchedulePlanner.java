@@ -436,7 +436,7 @@ public final class SchedulePlanner implements Planner {
     }
 
     private void assign(Task task, Node node) {
-      var claimed = occupancy.of(node.getId()).claim(node, occupancy.requirementsOf(task, state));
+      var claimed = occupancy.claim(node, task, occupancy.requirementsOf(task, state));
       var assigned =
           task.toBuilder()
               .addAllGenericResources(claimed)

@@ -93,7 +93,8 @@ public final class TrialPlacement {
 
   /// Adds a task like this one to the node, and returns it with the generic resources that it gets.
   public Task assign(Task task, Node node) {
-    var claimed = use(node.getId()).claim(node, occupancy.requirementsOf(task, state));
+    use(node.getId());
+    var claimed = occupancy.claim(node, task, occupancy.requirementsOf(task, state));
     var assigned =
         claimed.isEmpty()
             ? task

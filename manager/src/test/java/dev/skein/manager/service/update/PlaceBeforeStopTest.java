@@ -15,6 +15,7 @@ import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.FailureAction;
+import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.NodeAilment;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeChecks;
@@ -197,6 +198,39 @@ class PlaceBeforeStopTest {
 
     world.work();
     assertThat(runningVersions()).containsExactly(2L);
+  }
+
+  @Test
+  void aGenericResourceThatTheSuccessorNamesIsHeldForIt() {
+    world.node(
+        "a",
+        node -> {
+          var resources = node.getDescriptionBuilder().getResourcesBuilder();
+          resources.addGenericResources(gpu("one")).addGenericResources(gpu("two"));
+          return node;
+        });
+    var anyGpu = GenericResource.newBuilder();
+    anyGpu.getDiscreteResourceSpecBuilder().setKind("gpu").setValue(1);
+    var web = replicated("web", 1);
+    var other = replicated("other", 1);
+    other.getModeBuilder().getGlobalBuilder();
+    reservations(web).addGenericResources(anyGpu.build());
+    reservations(web).getGenericResourcesBuilder(0).getDiscreteResourceSpecBuilder().setValue(2);
+    reservations(other).addGenericResources(anyGpu);
+    world.create(web).work();
+
+    update("web", spec -> reservations(spec).setGenericResources(0, gpu("one")));
+    world.workExcept(PlaceBeforeStopTest::isStopping);
+    world.create(other).work();
+
+    assertThat(runningVersions()).containsExactly(2L);
+    assertThat(world.running("other")).hasSize(1);
+  }
+
+  private static GenericResource gpu(String name) {
+    var gpu = GenericResource.newBuilder();
+    gpu.getNamedResourceSpecBuilder().setKind("gpu").setValue(name);
+    return gpu.build();
   }
 
   @Test

@@ -18,6 +18,7 @@ import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeConditions;
+import dev.skein.model.replica.ReplicaTraits;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Feature;
@@ -29,9 +30,14 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import dev.skein.state.SpecRevisions;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 
 /// Lets a lost task go on if its node returns before its successor has proven itself.
 ///
@@ -53,6 +59,10 @@ public final class LostTaskPlanner implements Planner {
   /// The time for the reports of a node that has returned.
   static final Duration REPORTS = Duration.ofSeconds(2);
 
+  // The slots whose lost task may write to a mount. Another replica's end can make such a slot the
+  // sole writer, so any change of the service's tasks concerns it. Derived from the state.
+  private final Set<Slot> lostWriters = new TreeSet<>();
+
   /// Shuts a lost task down. A task that has started stands by, if all managers can store that.
   static void giveUp(ClusterState state, Task lost, Task successor, Plan.Builder plan) {
     if (FeatureLevels.level(state.cluster()) >= Feature.FEATURE_PROJECTS_VALUE
@@ -72,11 +82,15 @@ public final class LostTaskPlanner implements Planner {
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, now, Plan.builder());
     var histories = dirty.histories(state);
-    for (var slot : SickNodes.slotsToLookAt(state, dirty)) {
+    for (var slot : toLookAt(state, dirty)) {
+      lostWriters.remove(slot);
       var history = histories.of(slot);
       var hasReturned = false;
       for (var task : history.tasks()) {
         if (TaskStates.standsBy(task) && slot.isIterationOf(task)) {
+          if (mayWrite(state, task)) {
+            lostWriters.add(slot);
+          }
           // Only one of several lost tasks may go on.
           hasReturned |= round.lookAtLost(task, hasReturned ? List.of() : history.filling());
         } else if (TaskStates.hasReturned(task)) {
@@ -85,6 +99,24 @@ public final class LostTaskPlanner implements Planner {
       }
     }
     return round.plan().build();
+  }
+
+  private Set<Slot> toLookAt(ClusterState state, DirtyKeys dirty) {
+    var changed = SickNodes.slotsToLookAt(state, dirty);
+    if (lostWriters.isEmpty()) {
+      return changed;
+    }
+    var services = new HashSet<>(dirty.services());
+    changed.forEach(slot -> services.add(slot.serviceId()));
+    var slots = new LinkedHashSet<>(changed);
+    lostWriters.stream().filter(slot -> services.contains(slot.serviceId())).forEach(slots::add);
+    return slots;
+  }
+
+  private static boolean mayWrite(ClusterState state, Task task) {
+    var service = state.service(task.getServiceId());
+    return service != null
+        && ReplicaTraits.canLoseWrites(SpecRevisions.template(service, task.getSpecVersion()));
   }
 
   private record Round(ClusterState state, Instant now, Plan.Builder plan) {

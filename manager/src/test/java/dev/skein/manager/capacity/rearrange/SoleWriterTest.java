@@ -305,6 +305,18 @@ class SoleWriterTest {
   }
 
   @Test
+  void aLostTaskIsGivenUpOnceItsSuccessorIsTheOnlyWriter() {
+    join("b", "c").create(db(2, NFS)).work();
+    var lost = world.slot("db", 1);
+    world.nodeState(lost.getNodeId(), NodeState.NODE_STATE_DOWN).work();
+    assertThat(world.task(lost.getId())).matches(TaskStates::standsBy);
+
+    world.fail(world.slot("db", 2)).settle();
+
+    assertThat(world.task(lost.getId()).getStandbyFor()).isEmpty();
+  }
+
+  @Test
   void aLostSoleWriterIsNotTakenBackBesideItsSuccessor() {
     var old = start(db(1, NFS));
     world.nodeState("a", NodeState.NODE_STATE_DOWN).work();

@@ -148,7 +148,7 @@ final class HealthInvariants {
         var name = resource.getNamedResourceSpec().getValue();
         var holder = holders.put(name, task.getId());
         require(
-            holder == null,
+            holder == null || !resource.hasNamedResourceSpec(),
             "tasks %s and %s have %s of node %s",
             holder,
             task.getId(),

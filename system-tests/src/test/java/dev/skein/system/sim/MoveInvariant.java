@@ -20,8 +20,8 @@ import java.util.HashSet;
 import org.jspecify.annotations.Nullable;
 
 /// Replicas move only as the cluster's rearrangement says, and only a limited number at once, or
-/// away from a sick node. None is stopped before its successor runs. A failed successor is not
-/// replaced: the old task stays.
+/// away from a sick node. None is stopped before its successor runs, or is prepared if the two
+/// must not overlap. A failed successor is not replaced: the old task stays.
 final class MoveInvariant {
   void check(Commit commit, Instant now) {
     for (var change : commit.changes()) {
@@ -85,6 +85,7 @@ final class MoveInvariant {
     var successor = successor(old, state);
     if (successor == null
         || successor.getStatus().getState() == TaskState.TASK_STATE_RUNNING
+        || isPreparedToTakeOver(successor, old, state)
         || old.getStatus().getState() != TaskState.TASK_STATE_RUNNING
         || SlotHistory.isLost(old, state)
         || mayHaveToLeave(old, state)) {
@@ -93,6 +94,13 @@ final class MoveInvariant {
     throw new Violation(
         "task %s was stopped while %s, which takes over from it, is %s"
             .formatted(old.getId(), successor.getId(), successor.getStatus().getState()));
+  }
+
+  /// A task with writable storage may move stop-first, once its successor only waits to be started.
+  static boolean isPreparedToTakeOver(Task successor, Task old, ClusterState state) {
+    return successor.getMovedFrom().equals(old.getId())
+        && successor.getStatus().getState() == TaskState.TASK_STATE_READY
+        && !Demand.of(old, state).writableStorage().isEmpty();
   }
 
   private static void doesNotRepeatAFailedMove(Task created, Commit commit, Instant now) {

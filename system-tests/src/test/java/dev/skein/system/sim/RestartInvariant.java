@@ -6,6 +6,7 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -50,6 +51,7 @@ final class RestartInvariant {
         }
         require(
             !NodeStates.isDown(after)
+                || Defaults.restartTimeout(commit.after().cluster()).isZero()
                 || drained.contains(after.getId())
                 || !isAwaited.test(after.getId()),
             "node %s is down during its restart",

@@ -11,7 +11,9 @@ import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeDescription;
@@ -19,6 +21,7 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.Platform;
 import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
@@ -36,6 +39,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -76,6 +80,10 @@ public final class SimulatedCluster {
   private final UpdateInvariant updates = new UpdateInvariant();
   private final BudgetInvariant budgets = new BudgetInvariant();
   private final VolumeInvariant volumes = new VolumeInvariant();
+  private final WriterInvariant writers = new WriterInvariant();
+  private final SuccessorInvariant successors = new SuccessorInvariant();
+  private final TimerInvariant timers = new TimerInvariant();
+  private final @Nullable SmallCluster small;
   private final SimulatedVolumeJobs volumeJobs;
   private final SimulatedVms machines;
   private final SimulatedStandbys standbys;
@@ -91,6 +99,7 @@ public final class SimulatedCluster {
   private final Set<String> reached = new TreeSet<>();
   private @Nullable StandbyMutation mutation;
   private Duration leaderSkew = Duration.ZERO;
+  private Instant leaderLostAt = START;
   private boolean calm;
   private long sessions;
   private int nodes;
@@ -114,10 +123,11 @@ public final class SimulatedCluster {
     hasVolumes = isScripted || seed / 100 % 10 == 1;
     hasMachines = !isScripted && SimulatedVms.areIn(seed);
     hasStandbys = isScripted || SimulatedStandbys.areIn(seed);
+    var isSmall = !isScripted && SmallCluster.areIn(seed);
     hasRoutes = seed % 1_000 >= 200;
     var random = new SplittableRandom(seed);
     this.planners = planners;
-    this.hasNetworks = isScripted || SimulatedNetworks.areIn(seed);
+    this.hasNetworks = isScripted || isSmall || SimulatedNetworks.areIn(seed);
     this.chance = new Chance(random.split());
     this.ids = new IdSource(random.split());
     this.log = new SimulatedLog(time, chance, seed);
@@ -128,6 +138,7 @@ public final class SimulatedCluster {
     this.stacks =
         !isScripted && SimulatedStacks.areIn(seed) ? new SimulatedStacks(this, chance, ids) : null;
     log.read(this::committed);
+    this.small = isSmall ? new SmallCluster(this) : null;
   }
 
   /// A cluster whose nodes have a bug, to test that it is noticed.
@@ -153,6 +164,10 @@ public final class SimulatedCluster {
   /// @return number of commits
   /// @throws Violation if something happens that must not
   public long run() {
+    if (small != null) {
+      small.run();
+      return commits;
+    }
     found();
     var initial = chance.between(3, 5);
     for (var node = 0; node < initial; node++) {
@@ -175,10 +190,20 @@ public final class SimulatedCluster {
 
   void found(boolean autopilot) {
     elect();
-    var founded = Cluster.newBuilder().setId("cluster").setFeatureLevel(FeatureLevels.PROGRAM);
-    var orchestration = founded.getSpecBuilder().getOrchestrationBuilder();
+    var spec = ClusterSpec.newBuilder();
+    var orchestration = spec.getOrchestrationBuilder();
     orchestration.setTaskHistoryRetentionLimit(chance.below(6)).setAutopilot(autopilot);
-    propose(ChangeSets.create(founded.build()));
+    create(spec.build());
+  }
+
+  void found(ClusterSpec spec) {
+    elect();
+    create(spec);
+  }
+
+  private void create(ClusterSpec spec) {
+    var founded = Cluster.newBuilder().setId("cluster").setFeatureLevel(FeatureLevels.PROGRAM);
+    propose(ChangeSets.create(founded.setSpec(spec).build()));
   }
 
   void passUntil(Instant end) {
@@ -271,6 +296,12 @@ public final class SimulatedCluster {
       time.after(chance.millis(2_000, 25_000), this::somethingBreaks);
       return;
     }
+    breakSomething();
+    time.after(chance.millis(200, 6_000), this::somethingBreaks);
+  }
+
+  /// Injects a fault that ends within a minute.
+  void breakSomething() {
     switch (chance.below(12)) {
       case 0, 1 -> changeLeader();
       case 2 -> powerFailure(someWorker());
@@ -282,7 +313,6 @@ public final class SimulatedCluster {
       case 8 -> daemonRestart(someWorker());
       default -> processFailure(someWorker());
     }
-    time.after(chance.millis(200, 6_000), this::somethingBreaks);
   }
 
   /// Sometimes lets a fault hit a migration that has taken a step, around the time of its next one.
@@ -343,6 +373,7 @@ public final class SimulatedCluster {
 
   private void electAfter(Duration delay) {
     leader = null;
+    leaderLostAt = time.now();
     time.after(
         delay,
         () -> {
@@ -357,7 +388,13 @@ public final class SimulatedCluster {
     if (leader != null) {
       leader.die();
       leader = null;
+      leaderLostAt = time.now();
     }
+  }
+
+  /// How long the cluster has had no leader.
+  Duration withoutLeader() {
+    return leader == null ? Duration.between(leaderLostAt, time.now()) : Duration.ZERO;
   }
 
   private void elect() {
@@ -365,6 +402,7 @@ public final class SimulatedCluster {
   }
 
   void elect(Takeover takeover) {
+    timers.elected(withoutLeader());
     log.elect();
     // Simulated nodes don't measure their clocks against the leader's, so a leader that is behind
     // would date a round too late whenever an ailment delays its report.
@@ -379,6 +417,7 @@ public final class SimulatedCluster {
             takeover,
             admission,
             id -> worker(id).hostAnswers(),
+            this::planned,
             this::idle);
   }
 
@@ -483,6 +522,10 @@ public final class SimulatedCluster {
     return leader;
   }
 
+  SimulatedUser user() {
+    return user;
+  }
+
   SimulatedVms machines() {
     return machines;
   }
@@ -502,6 +545,11 @@ public final class SimulatedCluster {
 
   boolean isScripted() {
     return isScripted;
+  }
+
+  /// Null unless the seed is that of a small cluster.
+  @Nullable SmallCluster small() {
+    return small;
   }
 
   /// Whether the cluster has stopped drawing faults of its own.
@@ -561,9 +609,13 @@ public final class SimulatedCluster {
 
   /// Proposes a change like the leader's API. Does nothing without a leader.
   void propose(Change change) {
+    propose(List.of(change));
+  }
+
+  void propose(List<Change> changes) {
     var to = leader;
     if (to != null) {
-      to.propose(ChangeSets.of(to.clock(), change), outcome -> {});
+      to.propose(ChangeSets.of(to.clock(), changes), outcome -> {});
     }
   }
 
@@ -573,6 +625,11 @@ public final class SimulatedCluster {
   }
 
   void join(String id, NodeRole role) {
+    join(id, role, (_, _) -> {});
+  }
+
+  /// @param vary changes the standard node's spec and description
+  void join(String id, NodeRole role, BiConsumer<NodeSpec.Builder, NodeDescription.Builder> vary) {
     nodes++;
     var address = "10.0.%d.%d".formatted(nodes / 256, nodes % 256);
     var description =
@@ -608,6 +665,7 @@ public final class SimulatedCluster {
     if (role == NodeRole.NODE_ROLE_MANAGER) {
       node.getManagerStatusBuilder().setRaftId(id).setAddr(address + ":2377");
     }
+    vary.accept(node.getSpecBuilder(), description);
     propose(ChangeSets.create(node.build()));
     var worker = new SimulatedWorker(id, address, description.build(), this, time, chance);
     workers.put(id, worker);
@@ -641,7 +699,27 @@ public final class SimulatedCluster {
     ScheduleInvariants.check(commit, time.now());
     commit.changes().forEach(this::leaveIfRemoved);
     moves.check(commit, time.now());
+    writers.committed(commit);
+    timers.committed(commit, time.now());
     whenIdle.committed(commit);
+  }
+
+  private void planned(List<ChangeSet> sets) {
+    var step = PlannedStep.of(state(), sets);
+    writers.check(step);
+    successors.check(step, task -> worker(task.getNodeId()).isRunning(task.getId()));
+    timers.check(step, time.now());
+    if (small != null) {
+      small.planned(step);
+    }
+  }
+
+  /// Checks a task whose process is about to start.
+  void starts(Task task, SimulatedWorker worker) {
+    writers.starts(task.getId(), worker, workers.values());
+    if (small != null) {
+      small.started(task, worker.id());
+    }
   }
 
   /// Makes the machine of a removed node stop its tasks, even if the node was ephemeral.

@@ -34,6 +34,9 @@ class SimulatedClusterTest {
   /// CI leaves out most seeds below 100, because the later seeds have their features too.
   private static final int FIRST_SEED = Integer.getInteger("skein.simulation.first", 0);
 
+  /// A small cluster costs about a third as much as one of the first seeds.
+  private static final int SMALL_SEEDS = Integer.getInteger("skein.simulation.small", 10);
+
   /// Every known bug must show in one of the seeds up to this one.
   private static final int SEEDS_PER_MUTATION_MAX = 60;
 
@@ -111,15 +114,30 @@ class SimulatedClusterTest {
     }
   }
 
+  /// Begins after the seeds that [GeneratedFieldsTest] runs.
+  @Test
+  void allInvariantsHoldWhateverSmallClustersRun() {
+    var failures = Simulate.failures(SmallCluster.SEEDS_START + 100, SMALL_SEEDS, _ -> {});
+    assertThat(failures.stream().map(Simulate.Failure::text)).isEmpty();
+  }
+
   @ParameterizedTest
-  @ValueSource(ints = {0, 100, SimulatedVms.SEEDS_START, SimulatedStandbys.SEEDS_START, 200})
+  @ValueSource(
+      ints = {
+        0,
+        100,
+        SimulatedVms.SEEDS_START,
+        SimulatedStandbys.SEEDS_START,
+        200,
+        SmallCluster.SEEDS_START
+      })
   void allInvariantsHoldThoughManyPlansConflict(int first) {
     var failures = Simulate.failures(SimulatedLog.CONTESTED_FROM + first, 3, _ -> {});
     assertThat(failures.stream().map(Simulate.Failure::text)).isEmpty();
   }
 
   @ParameterizedTest
-  @ValueSource(longs = {5, SimulatedStandbys.SEEDS_START})
+  @ValueSource(longs = {5, SimulatedStandbys.SEEDS_START, SmallCluster.SEEDS_START})
   void aSeedReplaysEveryCommitExactly(long seed) {
     assertThat(commits(seed)).hasSizeGreaterThan(100).isEqualTo(commits(seed));
   }
@@ -155,6 +173,27 @@ class SimulatedClusterTest {
         .isInstanceOf(Violation.class)
         .message()
         .containsAnyOf(mutation.noticedAs.toArray(String[]::new));
+  }
+
+  @Tag("slow")
+  @ParameterizedTest
+  @EnumSource
+  void aKnownBugOfSchedulingIsNoticed(SchedulingMutation mutation) {
+    var problems =
+        mutation
+            .seeds()
+            .mapToObj(seed -> violation(new SimulatedCluster(seed, mutation::planners)));
+    assertThat(problems.anyMatch(problem -> problem.contains(mutation.noticedAs))).isTrue();
+  }
+
+  /// Empty if all invariants hold.
+  private static String violation(SimulatedCluster cluster) {
+    try {
+      cluster.run();
+      return "";
+    } catch (Violation noticed) {
+      return String.valueOf(noticed.getMessage());
+    }
   }
 
   @Test

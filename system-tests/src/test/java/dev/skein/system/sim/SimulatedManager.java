@@ -45,6 +45,7 @@ final class SimulatedManager {
   private final ControlCore control;
   private final DispatcherCore dispatcher;
   private final TreeMap<Long, SimulatedSession> sessions = new TreeMap<>();
+  private final Consumer<List<ChangeSet>> onPlan;
   private final Runnable onIdle;
   private final Predicate<String> hostAnswers;
   private final ClusterStats measurements = new ClusterStats(this::clock);
@@ -63,6 +64,7 @@ final class SimulatedManager {
   /// Begins a term whose log is decided.
   ///
   /// @param clockSkew how far this leader's clock is ahead
+  /// @param onPlan takes the changes of each round before they are proposed
   /// @param onIdle called when the planners have nothing left to do for now
   SimulatedManager(
       SimulatedTime time,
@@ -73,16 +75,18 @@ final class SimulatedManager {
       Takeover takeover,
       Admission admission,
       Predicate<String> hostAnswers,
+      Consumer<List<ChangeSet>> onPlan,
       Runnable onIdle) {
     this.hostAnswers = hostAnswers;
     this.time = time;
     this.log = log;
     this.clockSkew = clockSkew;
+    this.onPlan = onPlan;
     this.onIdle = onIdle;
     this.admission = admission;
     this.term = log.term();
     this.known = log.state();
-    this.control = new ControlCore(planners, log.state());
+    this.control = new ControlCore(planners, log.state(), takeover.standstill());
     this.dispatcher = new DispatcherCore("manager", ids, log.state(), takeover, clock());
     log.follow(this::committed);
     schedulePlan();
@@ -300,6 +304,7 @@ final class SimulatedManager {
       schedulePlan();
       return;
     }
+    onPlan.accept(sets);
     inFlight = sets.size();
     for (var set : sets) {
       log.proposePlan(term, set, this::planned);

@@ -16,6 +16,7 @@ import dev.skein.state.Kinds;
 import dev.skein.state.UniqueClaims;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// A user who creates and removes networks and moves services between them, and the invariant of
 /// their addresses. One network is so small that it is often full.
@@ -76,12 +77,22 @@ final class SimulatedNetworks {
         }
         var joined =
             task.getAttachmentsList().stream().map(NetworkAttachment::getNetworkId).toList();
-        if (!joined.equals(ServicePorts.overlays(service, task.getSpecVersion()))) {
+        // A lost task passes its fixed addresses to its successor.
+        var hasPassedThemOn =
+            joined.isEmpty()
+                && !TaskStates.wantsToRun(task)
+                && Demand.of(task, state).task().getNetworksList().stream()
+                    .anyMatch(network -> !network.getIpv4Address().isEmpty());
+        if (!hasPassedThemOn
+            && !joined.equals(ServicePorts.overlays(service, task.getSpecVersion()))) {
           throw new Violation(
               "task %s is %s in the networks %s".formatted(task.getId(), status, joined));
         }
-        task.getAttachmentsList()
-            .forEach(each -> used.add(UniqueClaims.in(each.getNetworkId(), each.getAddresses(0))));
+        for (var each : task.getAttachmentsList()) {
+          Stream.concat(each.getAddressesList().stream(), Stream.of(each.getMacAddress()))
+              .filter(address -> !address.isEmpty())
+              .forEach(address -> used.add(UniqueClaims.in(each.getNetworkId(), address)));
+        }
       }
     }
     used.sort(null);

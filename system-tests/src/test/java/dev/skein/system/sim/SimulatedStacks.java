@@ -55,9 +55,9 @@ final class SimulatedStacks {
     this.ids = ids;
   }
 
-  /// Whether a seed's cluster has the stack: every sixth from 200 on in each thousand.
+  /// Whether a seed's cluster has the stack: every sixth from 200 to 699 in each thousand.
   static boolean areIn(long seed) {
-    return seed % 1_000 >= 200 && seed % 6 == 2;
+    return seed % 1_000 >= 200 && !SmallCluster.areIn(seed) && seed % 6 == 2;
   }
 
   static boolean owns(Service service) {

@@ -299,7 +299,7 @@ final class SimulatedUser {
     propose(ChangeSets.update(scaled.build()));
   }
 
-  private void rearrange(Service service) {
+  void rearrange(Service service) {
     var request = RearrangeRequest.newBuilder().setMaxMoves(chance.between(1, 3));
     request.setMoveVolumes(cluster.hasVolumes() && chance.in(2));
     switch (chance.below(5)) {
@@ -495,7 +495,7 @@ final class SimulatedUser {
     propose(ChangeSets.update(node));
   }
 
-  private void setAvailability() {
+  void setAvailability() {
     setAvailability(
         someNode(),
         chance.in(2)
@@ -503,7 +503,7 @@ final class SimulatedUser {
             : NodeAvailability.NODE_AVAILABILITY_PAUSE);
   }
 
-  private void restoreSomeNode() {
+  void restoreSomeNode() {
     setAvailability(someNode(), NodeAvailability.NODE_AVAILABILITY_ACTIVE);
   }
 
@@ -527,7 +527,7 @@ final class SimulatedUser {
     update(changed.build());
   }
 
-  private void label() {
+  void label() {
     var node = someNode();
     var zone = chance.in(2) ? "east" : "west";
     update(node.toBuilder().setSpec(node.getSpec().toBuilder().putLabels(ZONE, zone)).build());

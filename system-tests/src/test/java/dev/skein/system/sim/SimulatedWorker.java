@@ -11,6 +11,7 @@ import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.NetworksApplied;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.TaskSpec;
 import dev.skein.worker.agent.AgentCore;
 import dev.skein.worker.agent.AgentEffect;
 import dev.skein.worker.agent.AgentEvent;
@@ -42,6 +43,9 @@ final class SimulatedWorker {
 
   /// The argument that makes a task's process succeed after a while.
   static final String COMPLETING = "completing";
+
+  /// Begins the environment variable that names a node on which a task's process always fails.
+  static final String FAILS_ON = "FAILS_ON=";
 
   private static final int MISSED_HEARTBEATS_MAX = 3;
   private static final Duration ANSWER_WAIT_MAX = Duration.ofSeconds(3);
@@ -82,6 +86,7 @@ final class SimulatedWorker {
   private boolean diskFull;
   private boolean slowRegistry;
   private boolean left;
+  private boolean keptOff;
   private boolean powered = true;
   private boolean awaited;
   private Instant inActionSince = Instant.MIN;
@@ -146,9 +151,40 @@ final class SimulatedWorker {
     time.after(
         on ? Ailments.noticedAfter(kind) : Duration.ofSeconds(2),
         () -> {
-          description = description.toBuilder().setChecks(ailments.checks()).build();
-          on(new AgentEvent.Described(description));
+          var checks = description.getChecks().toBuilder().clearConditions();
+          describe(description.toBuilder().setChecks(checks.mergeFrom(ailments.checks())));
         });
+  }
+
+  /// Begins or ends the report that a peer responds to only some probes, or to none.
+  void missPeer(SimulatedWorker peer, boolean isLossy, boolean on) {
+    var changed = description.toBuilder();
+    var checks = changed.getChecksBuilder();
+    var peers = new TreeSet<>(isLossy ? checks.getLossyPeersList() : checks.getSilentPeersList());
+    var _ = on ? peers.add(peer.address) : peers.remove(peer.address);
+    if (isLossy) {
+      checks.clearLossyPeers().addAllLossyPeers(peers);
+    } else {
+      checks.clearSilentPeers().addAllSilentPeers(peers);
+    }
+    describe(changed);
+  }
+
+  void failProxy(boolean on) {
+    var changed = description.toBuilder().clearProxyOutage();
+    if (on) {
+      changed.getProxyOutageBuilder().setReason("it does not respond").setOverdue(true);
+    }
+    describe(changed);
+  }
+
+  private void describe(NodeDescription.Builder changed) {
+    description = changed.build();
+    on(new AgentEvent.Described(description));
+  }
+
+  static boolean failsOn(TaskSpec spec, String nodeId) {
+    return spec.getContainerSpec().getEnvList().contains(FAILS_ON + nodeId);
   }
 
   Ailments ailments() {
@@ -266,7 +302,7 @@ final class SimulatedWorker {
   // ---- Faults
 
   void start() {
-    if (agent != null || left) {
+    if (agent != null || left || keptOff) {
       return;
     } else if (host.isPaused()) {
       host.after(Duration.ZERO, this::start);
@@ -389,6 +425,16 @@ final class SimulatedWorker {
     leases.powerOff();
   }
 
+  /// Kills the machine so that no other fault's end starts it, or starts it again.
+  void keepOff(boolean off) {
+    keptOff = off;
+    if (off) {
+      powerOffSilently();
+    } else {
+      start();
+    }
+  }
+
   /// Makes the node leave for good, and wipes its machine.
   void leave() {
     powerOff();
@@ -484,7 +530,7 @@ final class SimulatedWorker {
       if (site != null && message.hasVolumeOrders()) {
         site.follow(message.getVolumeOrders());
       }
-      if (cluster.isScripted() && message.hasNetworks()) {
+      if ((cluster.isScripted() || cluster.small() != null) && message.hasNetworks()) {
         // Without this answer, each task of a network is stopped only after its grace period.
         var applied = NetworksApplied.newBuilder().setSequence(message.getNetworks().getSequence());
         send(AgentMessage.newBuilder().setNetworksApplied(applied).build());
@@ -655,6 +701,7 @@ final class SimulatedWorker {
           tell(taskId, new TaskEvent.StartFailed("a job has its volume"), chance.millis(1, 100));
           return;
         }
+        cluster.starts(task.assignment().getTask(), this);
         names.forEach(volumes::write);
         var isVm = Vms.isVm(task.spec());
         var started =
@@ -671,7 +718,7 @@ final class SimulatedWorker {
         }
         tell(taskId, started, chance.millis(1, 100));
         var arguments = task.spec().getContainerSpec().getArgsList();
-        if (arguments.contains(FAILING)) {
+        if (arguments.contains(FAILING) || failsOn(task.spec(), id)) {
           time.after(chance.millis(200, 2_000), () -> failProcess(taskId, 1));
         } else if (arguments.contains(COMPLETING)) {
           time.after(chance.millis(200, 8_000), () -> failProcess(taskId, 0));

@@ -15,11 +15,12 @@ import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
 import dev.skein.state.ObjectChange;
 import java.time.Instant;
+import java.util.Objects;
 import java.util.stream.Stream;
 
 /// A replica that runs its service's current spec, or the one restored by a rollback, is stopped
 /// only to leave its node, for a job on its volumes, or after another replica of the same revision
-/// has taken over.
+/// has taken over or is prepared to.
 final class StopInvariant {
   private StopInvariant() {}
 
@@ -32,6 +33,7 @@ final class StopInvariant {
           && isReplica(before, commit.before())
           && isReplica(before, commit.after())
           && !isHeld(before, commit.after())
+          && !followsItsNamespaces(before, commit.after())
           && !changedWhileItWasPlanned(before, commit.before(), now)) {
         var service = commit.before().service(before.getServiceId());
         if (service != null
@@ -43,6 +45,22 @@ final class StopInvariant {
         }
       }
     }
+  }
+
+  /// A sidecar stops with the task that it has joined, and that task moves if a pending sidecar
+  /// can't run on its node.
+  private static boolean followsItsNamespaces(Task task, ClusterState state) {
+    var name = Demand.of(task, state).service().getSpec().getName();
+    var node = Objects.requireNonNull(state.node(task.getNodeId()));
+    return SuccessorInvariant.hasLostANamespace(task, state)
+        || state.tasks().values().stream()
+            .filter(PlannedStep::isPending)
+            .map(pending -> Demand.current(Demand.of(pending, state).service()))
+            .filter(sidecar -> sidecar.namespaceOwners().contains(name))
+            .anyMatch(
+                sidecar ->
+                    !PlacementOracle.satisfiesConstraints(sidecar, node)
+                        || !sidecar.pinnedData().isEmpty());
   }
 
   private static boolean isHeld(Task task, ClusterState state) {
@@ -71,7 +89,7 @@ final class StopInvariant {
     for (var other : Slot.of(task).tasks(state)) {
       if (!other.getId().equals(task.getId())
           && other.getSpecVersion() == task.getSpecVersion()
-          && isReplica(other, state)) {
+          && (isReplica(other, state) || MoveInvariant.isPreparedToTakeOver(other, task, state))) {
         return true;
       }
     }

@@ -1,6 +1,10 @@
 package dev.skein.system.sim;
 
+import com.google.protobuf.Message;
+import com.google.protobuf.TextFormat;
+import dev.skein.model.node.NodeConditions;
 import dev.skein.model.service.Defaults;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -10,6 +14,7 @@ import dev.skein.state.ObjectChange;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /// Describes the changes of commits, one line each, for replaying a failure.
 final class Trace {
@@ -24,8 +29,26 @@ final class Trace {
           "%s %5d %s"
               .formatted(
                   now, commit.index(), text(change) + CodeInvariant.suffix(change.object())));
+      var details = details(change.after());
+      if (details != null && !details.equals(details(change.before()))) {
+        lines.add("  " + TextFormat.printer().emittingSingleLine(true).printToString(details));
+      }
     }
     return lines;
+  }
+
+  /// The part of an object that is printed in full whenever it changes.
+  private static @Nullable Message details(@Nullable Object object) {
+    return switch (object) {
+      case Service service -> service.getSpec();
+      case Cluster cluster -> cluster.getSpec();
+      case Node node ->
+          Node.newBuilder()
+              .setSpec(node.getSpec())
+              .setDescription(node.getDescription().toBuilder().clearChecks())
+              .build();
+      case null, default -> null;
+    };
   }
 
   private static String text(ObjectChange<?> change) {
@@ -78,9 +101,13 @@ final class Trace {
   }
 
   private static String node(Node node, String what) {
-    return "node %s %s %s %s"
+    return "node %s %s %s %s %s"
         .formatted(
-            node.getId(), node.getStatus().getState(), node.getSpec().getAvailability(), what);
+            node.getId(),
+            node.getStatus().getState(),
+            node.getSpec().getAvailability(),
+            NodeConditions.text(NodeConditions.acute(node)),
+            what);
   }
 
   private static String brief(String id) {

@@ -43,7 +43,9 @@ final class UpdateInvariant {
           update = new Update(after.getSpecVersion(), new TreeSet<>(), new TreeSet<>());
           updates.put(after.getServiceId(), update);
         }
-        update.underWay.add(after.getId());
+        if (hadAPlace(Slot.of(after), commit.before())) {
+          update.underWay.add(after.getId());
+        }
         update.slots.add(Slot.of(after));
         noMoreThanTheCanariesAreReplaced(update, after, commit.after());
       }
@@ -52,7 +54,8 @@ final class UpdateInvariant {
       var underWay = each.getValue().underWay;
       underWay.removeIf(id -> !isUnderWay(commit.after().task(id), commit.after(), now));
       var service = commit.after().service(each.getKey());
-      if (service != null) {
+      if (service != null && underWay.size() > parallelism(service)) {
+        underWay.removeIf(id -> hasLostItsPlace(commit.after().task(id), commit.after()));
         require(
             underWay.size() <= parallelism(service),
             "service %s has %s replaced at once, more than %d",
@@ -61,6 +64,20 @@ final class UpdateInvariant {
             parallelism(service));
       }
     }
+  }
+
+  /// Replacing a task that has no node takes nothing down, so it uses none of the parallelism.
+  private static boolean hadAPlace(Slot slot, ClusterState state) {
+    return SlotHistory.of(state, slot).filling().stream()
+        .anyMatch(task -> SlotHistory.mayStillRun(task, state));
+  }
+
+  /// Whether the replacement is still pending although nothing of its slot is in its way, because
+  /// its node was lost, drained or paused meanwhile.
+  private static boolean hasLostItsPlace(@Nullable Task task, ClusterState state) {
+    return task != null
+        && task.getStatus().getState() == TaskState.TASK_STATE_PENDING
+        && !SlotHistory.of(state, Slot.of(task)).hasOneThatMayRun(state);
   }
 
   private static void noMoreThanTheCanariesAreReplaced(

@@ -31,9 +31,12 @@ final class VolumeInvariant {
     }
     for (var change : commit.changes()) {
       if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)
-          && after != null
-          && isTied(after, commit.after())) {
-        check(before == null ? Task.getDefaultInstance() : before, after, commit.after(), now);
+          && after != null) {
+        if (isTied(after, commit.after())) {
+          check(before == null ? Task.getDefaultInstance() : before, after, commit.after(), now);
+        } else {
+          held.remove(Slot.of(after).place());
+        }
       }
     }
   }
@@ -68,7 +71,7 @@ final class VolumeInvariant {
     var service = state.service(task.getServiceId());
     return service != null
         && service.getSpec().getMode().hasReplicated()
-        && service.getSpec().getTaskTemplate().getContainerSpec().getMountsCount() > 0
+        && !Demand.current(service).pinnedData().isEmpty()
         && service.getSpec().getTaskTemplate().getPlacement().getConstraintsCount() == 0;
   }
 }

@@ -24,6 +24,11 @@ final class Ejection {
     return count > 0 && untilNanos - nowNanos > 0;
   }
 
+  /// Returns the number of ejections since the replica last passed a trial.
+  int count() {
+    return count;
+  }
+
   /// Whether the replica was ejected, and has not passed a trial since.
   boolean isOnTrial() {
     return count > 0;

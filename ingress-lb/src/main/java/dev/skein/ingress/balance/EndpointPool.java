@@ -167,6 +167,15 @@ public final class EndpointPool {
     return !isOnTrial;
   }
 
+  /// Returns the tasks that are ejected for errors again and again, also during their trials.
+  public synchronized List<String> ejectedTasks(int max, long nowNanos) {
+    return ready.stream()
+        .filter(each -> each.errors.isPersistent(nowNanos))
+        .limit(max)
+        .map(each -> each.taskId)
+        .toList();
+  }
+
   /// Whether the client chose the replica. Its errors then allow no comparison, because the other
   /// replicas never get its requests.
   private static boolean isPinned(ReplicaSession session, Replica replica) {

@@ -1,5 +1,7 @@
 package dev.skein.ingress.balance;
 
+import java.util.concurrent.TimeUnit;
+
 /// Which of one replica's latest responses were server errors, and whether it is ejected for that.
 /// Its [EndpointPool]'s monitor guards it.
 ///
@@ -14,6 +16,12 @@ final class ErrorRate {
   /// How many times higher than another replica's rate an outlier's rate is.
   private static final int FACTOR = 4;
 
+  /// The consecutive ejections that show more than a brief failure. They take six seconds or more.
+  private static final int EJECTIONS_PERSISTENT = 3;
+
+  /// How long an error counts as recent. Longer than any ejection, so that it spans the trials.
+  private static final long RECENT_NANOS = TimeUnit.MINUTES.toNanos(1);
+
   final Ejection ejection = new Ejection();
 
   /// A set bit for each error, the latest response in the lowest bit.
@@ -22,10 +30,15 @@ final class ErrorRate {
   /// The responses in the history.
   private int length;
 
+  private long lastErrorNanos;
+
   /// Counts a response, unless it is a late one of an ejected replica.
   void add(boolean isError, long nowNanos) {
     if (ejection.isActive(nowNanos)) {
       return;
+    }
+    if (isError) {
+      lastErrorNanos = nowNanos;
     }
     history = (history << 1) | (isError ? 1 : 0);
     length = Math.min(length + 1, LONG_WINDOW);
@@ -38,6 +51,12 @@ final class ErrorRate {
   boolean isHigh() {
     return errors(SHORT_WINDOW) >= (ejection.isOnTrial() ? ERRORS_ON_TRIAL : SHORT_WINDOW)
         || 2 * errors(LONG_WINDOW) >= LONG_WINDOW;
+  }
+
+  /// Whether the replica keeps failing its trials. Without requests a trial never ends, so the
+  /// replica must also have failed recently.
+  boolean isPersistent(long nowNanos) {
+    return ejection.count() >= EJECTIONS_PERSISTENT && nowNanos - lastErrorNanos < RECENT_NANOS;
   }
 
   /// Whether the other replica is known to fail far less often.

@@ -129,6 +129,7 @@ final class BackendService {
         .addAllLatencyBuckets(Arrays.stream(latency.counts()).boxed().toList())
         .setLatencyNanos((long) (latency.sumSeconds() * 1e9))
         .addAllFailures(failures.list(nowNanos))
+        .addAllEjectedTaskIds(settings.pool().ejectedTasks(HttpProxy.EJECTED_MAX, nowNanos))
         .build();
   }
 }

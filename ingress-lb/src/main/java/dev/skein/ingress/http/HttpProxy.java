@@ -23,6 +23,9 @@ public final class HttpProxy implements AutoCloseable {
   /// The most causes of failures that are reported for a route or port.
   public static final int FAILURES_MAX = 4;
 
+  /// The most ejected replicas that are reported for a route or port.
+  public static final int EJECTED_MAX = 4;
+
   private static final long SHUTDOWN_SECONDS_MAX = 2;
 
   /// Gets calls on event loops and in [#apply], and must not block.

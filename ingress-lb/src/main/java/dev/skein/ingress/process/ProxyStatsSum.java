@@ -33,6 +33,12 @@ final class ProxyStatsSum {
           .setHeld(sum.getHeld() + each.getHeld());
       var failures = merged(sum.getFailuresList(), each.getFailuresList());
       sum.clearFailures().addAllFailures(failures);
+      var ejected =
+          Stream.concat(sum.getEjectedTaskIdsList().stream(), each.getEjectedTaskIdsList().stream())
+              .distinct()
+              .limit(HttpProxy.EJECTED_MAX)
+              .toList();
+      sum.clearEjectedTaskIds().addAllEjectedTaskIds(ejected);
     }
   }
 

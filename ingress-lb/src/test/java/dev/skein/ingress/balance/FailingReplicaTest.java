@@ -102,6 +102,54 @@ class FailingReplicaTest {
     assertThat(counts.values()).containsOnly(3_000);
   }
 
+  private List<String> reported() {
+    return pool.ejectedTasks(4, now);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {10, 1_000, 15_000})
+  void aReplicaIsReportedWithoutGapsWhileItKeepsFailing(int pause) {
+    replicas(3);
+    pauseMillis = pause;
+    var _ = serve(1_000, ANYONE, "t1"::equals);
+
+    for (var i = 0; i < 12_000; i++) {
+      var _ = serve(1, ANYONE, "t1"::equals);
+      assertThat(reported()).containsExactly("t1");
+    }
+  }
+
+  @Test
+  void aBriefFailureIsNotReported() {
+    replicas(3);
+    var _ = serve(400, ANYONE, "t1"::equals);
+
+    assertThat(ejections).isOne();
+    assertThat(reported()).isEmpty();
+  }
+
+  @Test
+  void theReportEndsWithTheFailureOrTheTraffic() {
+    replicas(3);
+    var _ = serve(1_000, ANYONE, "t1"::equals);
+    assertThat(reported()).hasSize(1);
+    var _ = serve(1_000, ANYONE, _ -> false);
+    assertThat(reported()).as("recovered").isEmpty();
+
+    var _ = serve(1_000, ANYONE, "t1"::equals);
+    assertThat(reported()).hasSize(1);
+    now += 60_000 * MILLI;
+    assertThat(reported()).as("without requests").isEmpty();
+  }
+
+  @Test
+  void theReportIsLimited() {
+    replicas(12);
+    var _ = serve(3_000, ANYONE, task -> task.matches("t[1-5]"));
+
+    assertThat(reported()).hasSize(4);
+  }
+
   @Test
   void atLeastHalfOfTheReplicasStay() {
     replicas(4);

@@ -105,6 +105,23 @@ class OutlierEjectionTest {
   }
 
   @Test
+  void theProxyReportsAReplicaThatKeepsFailingUntilItIsRemoved() throws Exception {
+    var good = replica("a", 0, () -> 200);
+    front.serve(route(), good, replica("b", 0, () -> 500));
+    var _ = failures(1, 30);
+    assertThat(front.counters().getEjectedTaskIdsList()).isEmpty();
+
+    for (var trial = 0; trial < 2; trial++) {
+      front.skip(Duration.ofSeconds(30));
+      var _ = failures(1, 30);
+    }
+    assertThat(front.counters().getEjectedTaskIdsList()).containsExactly("b");
+
+    front.serve(route(), good);
+    assertThat(front.counters().getEjectedTaskIdsList()).isEmpty();
+  }
+
+  @Test
   void aReplicaThatClosesItsConnectionsWithoutAResponseIsEjected() throws Exception {
     front.serve(route(), replica("a", 0, () -> 200), replicas.server("b", HttpExchange::close));
 

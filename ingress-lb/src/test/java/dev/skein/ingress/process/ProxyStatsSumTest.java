@@ -24,6 +24,23 @@ class ProxyStatsSumTest {
         .build();
   }
 
+  private static ProxyStats ejecting(String... taskIds) {
+    return ProxyStats.newBuilder()
+        .addCounters(HttpCounters.newBuilder().addAllEjectedTaskIds(List.of(taskIds)))
+        .build();
+  }
+
+  @Test
+  void theEjectedTasksOfTheRunningProxiesAreMerged() {
+    var sum = new ProxyStatsSum();
+    sum.addCounters(ejecting("ended"), 1);
+    sum.add(ejecting("a", "b"));
+    sum.add(ejecting("b", "c", "d", "e"));
+
+    assertThat(sum.build().getCounters(0).getEjectedTaskIdsList())
+        .containsExactly("a", "b", "c", "d");
+  }
+
   @Test
   void theLatestFailuresOfTheRunningProxiesAreMerged() {
     var sum = new ProxyStatsSum();

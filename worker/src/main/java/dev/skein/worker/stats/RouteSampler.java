@@ -18,7 +18,7 @@ final class RouteSampler {
 
   private Map<Key, HttpCounters> last = Map.of();
 
-  /// Leaves out the routes that have neither new answers nor recent failures.
+  /// Leaves out the routes without new responses, recent failures or ejected replicas.
   List<RouteTraffic> sample(ProxyStats http) {
     var seen = new HashMap<Key, HttpCounters>();
     var routes = new ArrayList<RouteTraffic>();
@@ -31,9 +31,14 @@ final class RouteSampler {
     }
     last = seen;
     return routes.stream()
-        .filter(each -> each.getAnswers() > 0 || each.getFailuresCount() > 0)
+        .filter(
+            each ->
+                each.getAnswers() > 0
+                    || each.getFailuresCount() > 0
+                    || each.getEjectedTaskIdsCount() > 0)
         .sorted(
-            Comparator.comparingLong(RouteTraffic::getErrors)
+            Comparator.comparingInt(RouteTraffic::getEjectedTaskIdsCount)
+                .thenComparingLong(RouteTraffic::getErrors)
                 .thenComparingInt(RouteTraffic::getFailuresCount)
                 .reversed())
         .limit(ROUTES_MAX)
@@ -51,6 +56,7 @@ final class RouteSampler {
         .setErrors(
             Math.clamp(TrafficSampler.errors(now) - TrafficSampler.errors(before), 0, answers))
         .addAllFailures(now.getFailuresList())
+        .addAllEjectedTaskIds(now.getEjectedTaskIdsList())
         .build();
   }
 

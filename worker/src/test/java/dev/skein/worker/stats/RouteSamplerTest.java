@@ -48,6 +48,15 @@ class RouteSamplerTest {
   }
 
   @Test
+  void aRouteWithAnEjectedReplicaIsReportedFirstEvenWithoutNewResponses() {
+    var routes = sample(route("busy", 9, 1), route("quiet", 0, 0).addEjectedTaskIds("t1"));
+
+    assertThat(routes)
+        .extracting(RouteTraffic::getHost, each -> List.copyOf(each.getEjectedTaskIdsList()))
+        .containsExactly(tuple("quiet", List.of("t1")), tuple("busy", List.of()));
+  }
+
+  @Test
   void theRoutesWithErrorsSurviveTheLimit() {
     var stats = ProxyStats.newBuilder();
     for (int i = 0; i < RouteSampler.ROUTES_MAX; i++) {

@@ -8,6 +8,7 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_ROUTE_ERRORS;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_ROUTE_UNANSWERED;
 
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.problem.state.Problems;
@@ -18,6 +19,7 @@ import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.route.state.RouteReplicas;
 import dev.skein.manager.service.query.ServiceProblems;
 import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.Slot;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.route.Routes;
 import dev.skein.model.service.Defaults;
@@ -25,6 +27,8 @@ import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.UpdateState;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -49,6 +53,8 @@ public final class RouteProblems {
 
   /// One failed request or one failed page is no problem: errors must come in this many steps.
   private static final int FAILING_STEPS_MIN = 3;
+
+  private static final int EJECTED_NAMED_MAX = 3;
 
   private final Observation seen;
   private final ClusterState state;
@@ -82,8 +88,9 @@ public final class RouteProblems {
     for (var service : state.services().values()) {
       var routes = RouteReferences.of(service);
       if (!routes.isEmpty()) {
-        unanswered(routes, RouteReplicas.of(state, service, seen.now()));
-        routes.forEach(route -> errors(route, service));
+        var replicas = RouteReplicas.of(state, service, seen.now());
+        unanswered(routes, replicas);
+        routes.forEach(route -> errors(route, replicas));
         certificates(routes, service.getSpec().getName());
       }
     }
@@ -155,41 +162,73 @@ public final class RouteProblems {
     }
   }
 
-  private void errors(Route route, Service service) {
+  private void errors(Route route, RouteReplicas replicas) {
+    var service = replicas.service();
     var address = Routes.address(route);
     var earlier = stored.get(Problems.id(PROBLEM_TYPE_ROUTE_ERRORS, address));
     var window = seen.answers().byAddress().get(address);
     if (ServiceStates.isHalted(service) || isScaledToZero(service)) {
       return;
     }
-    if (window == null) {
-      if (earlier != null && !seen.answers().isComplete()) {
+    var ejected = failures.ejected(replicas, route);
+    var causes = new ArrayList<String>();
+    if (!ejected.isEmpty()) {
+      causes.add(describeEjection(address, service, ejected));
+    }
+    var isFailing = false;
+    if (window != null) {
+      var share = (double) window.errors() / (double) window.answers();
+      var begins = share >= ERRORS_BEGIN && window.failingSteps() >= FAILING_STEPS_MIN;
+      if (begins || (earlier != null && share >= ERRORS_END)) {
+        isFailing = share >= ERRORS_FAILING;
+        causes.add(
+            "Route %s has answered %d of its latest %d requests with a status from 500."
+                .formatted(address, window.errors(), window.answers()));
+        failures.of(service.getId(), route).stream()
+            .limit(2)
+            .forEach(
+                each -> causes.add("Status %d: %s.".formatted(each.getStatus(), each.getDetail())));
+      }
+    }
+    if (causes.isEmpty()) {
+      if (window == null && earlier != null && !seen.answers().isComplete()) {
         // A new leader has not seen a request yet.
         found.add(earlier);
       }
       return;
     }
-    var share = (double) window.errors() / (double) window.answers();
-    var begins = share >= ERRORS_BEGIN && window.failingSteps() >= FAILING_STEPS_MIN;
-    if (!begins && (earlier == null || share < ERRORS_END)) {
-      return;
-    }
-    var cause =
-        "Route %s has answered %d of its latest %d requests with a status from 500.%s"
-            .formatted(
-                address,
-                window.errors(),
-                window.answers(),
-                failures.of(service.getId(), route).stream()
-                    .limit(2)
-                    .map(each -> " Status %d: %s.".formatted(each.getStatus(), each.getDetail()))
-                    .collect(Collectors.joining()));
     var name = service.getSpec().getName();
     var repair = "Read \"skein service logs %s\" and \"skein route ls\".".formatted(name);
-    add(
-        problem(PROBLEM_TYPE_ROUTE_ERRORS, route, name, cause, repair),
-        share >= ERRORS_FAILING,
-        "");
+    if (ejected.stream().anyMatch(task -> isCanary(service, task))) {
+      repair = "Don't promote the update while its canary fails. " + repair;
+    }
+    var cause = String.join(" ", causes);
+    add(problem(PROBLEM_TYPE_ROUTE_ERRORS, route, name, cause, repair), isFailing, "");
+  }
+
+  private String describeEjection(String address, Service service, List<Task> ejected) {
+    var names =
+        ejected.stream()
+            .limit(EJECTED_NAMED_MAX)
+            .map(
+                task ->
+                    "%s on node %s"
+                        .formatted(
+                            Slot.of(task).name(state, service),
+                            NodeNames.ofId(state, task.getNodeId())))
+            .collect(Collectors.joining(", "));
+    var more = ejected.size() - EJECTED_NAMED_MAX;
+    return "Route %s has repeatedly ejected %s %s%s for failing far more requests than the others."
+        .formatted(
+            address,
+            ejected.size() == 1 ? "replica" : "replicas",
+            names,
+            more > 0 ? " and %d more".formatted(more) : "");
+  }
+
+  private boolean isCanary(Service service, Task task) {
+    return service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_CANARY
+        && new RequirementsCache(service).isUpToDate(task, state.node(task.getNodeId()));
   }
 
   private static boolean isScaledToZero(Service service) {

@@ -18,6 +18,7 @@ import java.util.function.Predicate;
 record UsageSanitizer(ReportSanitizer intake) {
   private static final int ROUTES_MAX = 256;
   private static final int FAILURES_MAX = 4;
+  private static final int EJECTED_MAX = 4;
   private static final int CAUSE_CHARS = 64;
 
   /// The bytes and the inodes of three file systems.
@@ -73,6 +74,9 @@ record UsageSanitizer(ReportSanitizer intake) {
           .setCount(intake.amount("requests", failure.getCount()))
           .setAge(Times.proto(Duration.ofSeconds(age)));
     }
+    told.getEjectedTaskIdsList().stream()
+        .limit(EJECTED_MAX)
+        .forEach(id -> taken.addEjectedTaskIds(intake.line("task", id, CAUSE_CHARS)));
     return taken.build();
   }
 

@@ -9,12 +9,14 @@ import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
+import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.Task;
 import dev.skein.state.ChangeSets;
 import java.util.List;
 import java.util.Map;
@@ -114,6 +116,68 @@ class RouteErrorsTest {
     world.scale("web", 0).work();
     visit(6, 20, 1, 1);
     assertThat(problems).isEmpty();
+  }
+
+  /// Returns the route's problems while both nodes eject these tasks.
+  private List<Problem> ejecting(String... taskIds) {
+    var report = report(0, 0);
+    report.getRoutesBuilder(0).addAllEjectedTaskIds(List.of(taskIds));
+    var stats = Map.of("a", report.build(), "b", report.build());
+    return RouteProblems.of(
+        new Observation(world.state(), stats, List.of(), counter.current(), Map::of, world.now()));
+  }
+
+  @Test
+  void anEjectedReplicaIsAProblemAlthoughFewRequestsFail() {
+    world.scale("web", 3).work();
+    visit(30, 2, 100, 1);
+    var task = world.slot("web", 2);
+
+    var found = ejecting(task.getId());
+
+    assertThat(found).map(Problem::getId).containsExactly("route-errors/shop.test");
+    assertThat(found.getFirst().getCondition()).isEqualTo(Condition.CONDITION_DEGRADED);
+    assertThat(found.getFirst().getText())
+        .containsOnlyOnce("web.2 on node " + task.getNodeId())
+        .doesNotContain("canary");
+    var scope = ReadScope.all(world.state());
+    var explained = ServiceExplanation.shown(scope, world.service("web"), found, world.now());
+    assertThat(explained.getSentences(0)).contains("has a problem");
+    assertThat(explained.getSentencesList()).contains(found.getFirst().getText());
+    assertThat(ejecting()).isEmpty();
+  }
+
+  @Test
+  void anEjectedReplicaDoesNotHideThatMostRequestsFail() {
+    visit(6, 20, 1, 1);
+
+    var problem = ejecting(world.slot("web", 1).getId()).getFirst();
+
+    assertThat(problem.getCondition()).isEqualTo(Condition.CONDITION_FAILING);
+    assertThat(problem.getCause()).contains("web.1", "6 of its latest 6 requests");
+  }
+
+  @Test
+  void onlyRunningReplicasOfTheRoutesServiceAreNamed() {
+    world.create(World.replicated("other", 1)).scale("web", 2).work();
+    var replaced = world.slot("web", 1);
+    world.fail(replaced).passWorking(ofSeconds(10));
+
+    assertThat(ejecting(replaced.getId(), world.slot("other", 1).getId(), "unknown")).isEmpty();
+  }
+
+  @Test
+  void onlyAnEjectedCanaryWarnsAgainstPromotion() {
+    world.scale("web", 2).work();
+    world.update(
+        "web", spec -> spec.setUpdateConfig(spec.getUpdateConfig().toBuilder().setCanary(1)));
+    var old = world.running("web").stream().map(Task::getId).toList();
+    world.newArgs("web", "broken").passWorking(ofSeconds(30));
+
+    assertThat(world.running("web"))
+        .filteredOn(task -> ejecting(task.getId()).getFirst().getRepair().contains("Don't promote"))
+        .singleElement()
+        .matches(task -> !old.contains(task.getId()));
   }
 
   private NodeStats failing(String cause, int ageSeconds) {

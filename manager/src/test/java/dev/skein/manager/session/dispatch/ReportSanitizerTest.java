@@ -223,6 +223,19 @@ final class ReportSanitizerTest {
   }
 
   @Test
+  void theEjectedTasksOfARouteAreLimited() {
+    var told = NodeStats.newBuilder();
+    told.addRoutesBuilder().addAllEjectedTaskIds(List.of("a", "b", "c", LONG, "e"));
+
+    var taken = new UsageSanitizer(intake).stats(told.build(), _ -> false, _ -> true);
+
+    assertThat(taken.getRoutes(0).getEjectedTaskIdsList())
+        .hasSize(4)
+        .startsWith("a", "b", "c")
+        .allMatch(id -> id.length() < 100);
+  }
+
+  @Test
   void anOutlookIsTakenOverInRangeAndOnlyForOwnTasks() {
     var outlook =
         NodeOutlook.newBuilder()

@@ -151,6 +151,10 @@ public final class EndpointPool {
       replica.successesIgnored = successes;
     }
     errors.add(true, nowNanos);
+    if (errors.isSuspect() && !isOnTrial) {
+      // If every third request is for a broken URL, the rotation gives all of them to one of three.
+      cursor = (cursor + 1) % Math.max(1, ready.size());
+    }
     if (!errors.isHigh() || successes - replica.successesIgnored < SUCCESSES_MIN) {
       return false;
     }

@@ -47,6 +47,11 @@ final class ErrorRate {
     }
   }
 
+  /// Whether the latest error has completed half of a run that would make the rate [high][#isHigh].
+  boolean isSuspect() {
+    return Integer.numberOfTrailingZeros(~history) == SHORT_WINDOW / 2;
+  }
+
   /// Whether the replica fails often enough to be compared with the others.
   boolean isHigh() {
     return errors(SHORT_WINDOW) >= (ejection.isOnTrial() ? ERRORS_ON_TRIAL : SHORT_WINDOW)

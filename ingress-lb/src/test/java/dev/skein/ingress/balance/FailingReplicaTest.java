@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
@@ -99,7 +100,19 @@ class FailingReplicaTest {
 
     var counts = serve(9_000, ANYONE, _ -> random.nextInt(100) < percent);
 
-    assertThat(counts.values()).containsOnly(3_000);
+    assertThat(ejections).isZero();
+    assertThat(counts.values()).allMatch(count -> Math.abs(count - 3_000) < 100);
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {2, 3, 4, 6})
+  void aBrokenRequestInStepWithTheRotationEjectsNoReplica(int count) {
+    replicas(count);
+    var requests = new AtomicInteger();
+
+    var _ = serve(9_000, ANYONE, _ -> requests.incrementAndGet() % count == 0);
+
+    assertThat(ejections).isZero();
   }
 
   private List<String> reported() {

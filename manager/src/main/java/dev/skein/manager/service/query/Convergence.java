@@ -75,6 +75,11 @@ public final class Convergence {
     var answer =
         ServiceConvergence.newBuilder().setAchievedTasks(achieved.size()).setSlotCount(slots);
     shown.stream().limit(ConvergenceRules.SLOTS_MAX).map(this::progress).forEach(answer::addSlots);
+    var waiting = service.getUpdateStatus().getWaiting();
+    if (!waiting.isEmpty()
+        && answer.getSlotsCount() < Math.min(slots, ConvergenceRules.SLOTS_MAX)) {
+      answer.addSlotsBuilder().setProblem(waiting);
+    }
     while (answer.getSlotsCount() < Math.min(slots, ConvergenceRules.SLOTS_MAX)) {
       answer.addSlots(SlotProgress.getDefaultInstance());
     }
@@ -91,7 +96,6 @@ public final class Convergence {
     if (!excused.isEmpty()) {
       decided = withPending(decided, excused, explanation.getWantedTasks());
     }
-    var waiting = service.getUpdateStatus().getWaiting();
     if (!waiting.isEmpty()
         && decided.getState() == ConvergenceState.CONVERGENCE_STATE_PROGRESSING) {
       decided = decided.toBuilder().setMessage("the update waits, because " + waiting).build();

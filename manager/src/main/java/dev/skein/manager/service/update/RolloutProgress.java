@@ -3,7 +3,7 @@ package dev.skein.manager.service.update;
 import dev.skein.common.time.Times;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.RequirementsCache;
-import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.plan.schedule.SuccessorTrial;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.JobRuns;
@@ -46,21 +46,27 @@ final class RolloutProgress {
   private final Set<Slot> interrupted = new HashSet<>();
   // The ids of the replacements for which no node has a place. They hold up no other slot.
   private final Set<String> placeless = new HashSet<>();
-  private final WaitReasons waitReasons;
+  private final SuccessorTrial trial;
   private final boolean stopFirst;
   private boolean hasRun;
+  private boolean dependsOnCapacity;
   private int slotCount;
   private Instant changedAt = Instant.EPOCH;
   // The earliest time at which the answers below change by themselves.
   private @Nullable Instant changesAt;
 
   /// @param stopFirst whether old tasks must stop before their replacements start
-  RolloutProgress(ClusterState state, RequirementsCache service, boolean stopFirst, Instant now) {
+  RolloutProgress(
+      ClusterState state,
+      RequirementsCache service,
+      SuccessorTrial trial,
+      boolean stopFirst,
+      Instant now) {
     this.stopFirst = stopFirst;
     this.state = state;
     this.service = service;
     this.now = now;
-    this.waitReasons = new WaitReasons(state);
+    this.trial = trial;
     var slots = new TreeMap<Slot, List<Task>>();
     for (var task : state.tasksOfService(service.service().getId())) {
       slots.computeIfAbsent(Slot.of(task), slot -> new ArrayList<>(2)).add(task);
@@ -115,14 +121,26 @@ final class RolloutProgress {
     }
   }
 
-  /// Without holds, a task that waits for its predecessor's capacity would look the same.
+  /// Without holds, the next slot's predecessor could lose its capacity to this task.
   private boolean hasNoPlace(Task task, SlotHistory history) {
-    return SlotHistory.wasNeverAssigned(task)
-        && (task.getWasPending()
-            || (HeldCapacity.isStored(state)
-                && !HeldCapacity.isHeldFor(task)
-                && !history.hasOneStoppingBeside(task, state)
-                && !waitReasons.explained(task).getStatus().getErr().isEmpty()));
+    if (task.getWasPending()) {
+      return true;
+    }
+    if (!SlotHistory.wasNeverAssigned(task)
+        || HeldCapacity.isHeldFor(task)
+        || !HeldCapacity.isStored(state)) {
+      return false;
+    }
+    dependsOnCapacity = true;
+    var again =
+        new SuccessorTrial.Successor(
+            service.service(), Slot.of(task), task.getSpecVersion(), history.tasks());
+    return trial.find(again) instanceof SuccessorTrial.NoPlace;
+  }
+
+  /// Whether the answers here may change when other services take or free capacity.
+  boolean dependsOnCapacity() {
+    return dependsOnCapacity;
   }
 
   /// Whether the task would be pending without the update too. Then the other slots show whether

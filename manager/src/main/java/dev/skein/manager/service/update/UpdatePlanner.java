@@ -147,7 +147,10 @@ public final class UpdatePlanner implements Planner {
       // The tasks that a completed start-first rollback has left are not subject to the update
       // order.
       var stopFirst = !rollout.isStartFirst() && !service.getUpdateStatus().hasCompletedAt();
-      var slots = new RolloutProgress(state, new RequirementsCache(service), stopFirst, now);
+      var slots = new RolloutProgress(state, new RequirementsCache(service), trial, stopFirst, now);
+      if (slots.dependsOnCapacity() && UpdateStates.isRolling(service)) {
+        waiting.add(service.getId());
+      }
       // If the service went back to the spec that a slot still runs, its replacement is needless.
       slots.needless().forEach(task -> plan.desire(task, TaskState.TASK_STATE_SHUTDOWN));
       if (UpdateStates.isPaused(service)) {

@@ -106,6 +106,7 @@ class PlaceBeforeStopTest {
     assertThat(world.live("web")).containsExactly(old);
     assertThat(status().getWaiting()).isEqualTo(why);
     assertThat(convergence().getMessage()).endsWith(why);
+    assertThat(convergence().getSlots(0).getProblem()).isEqualTo(why);
     assertThat(
             ServiceExplanation.of(world.state(), world.service("web"), world.now())
                 .getSentencesList())
@@ -351,6 +352,15 @@ class PlaceBeforeStopTest {
 
     assertThat(runningVersions()).containsExactly(2L, 2L);
     assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_COMPLETED);
+  }
+
+  @Test
+  void aNewReplicaThatIsAboutToGetItsCapacityCountsAgainstTheParallelism() {
+    world.nodes("a").create(sized("web", 2, 2)).work().scale("web", 1);
+    world.workExcept(PlaceBeforeStopTest::isStopping).newArgs("web", "new").scale("web", 2);
+    world.afterEachPlan(_ -> assertThat(world.running("web")).isNotEmpty());
+    world.workExcept(PlaceBeforeStopTest::isStopping).work();
+    assertThat(runningVersions()).containsExactly(2L, 2L);
   }
 
   @Test

@@ -2,6 +2,7 @@ package dev.skein.system.sim;
 
 import static dev.skein.system.sim.CommitInvariants.require;
 
+import dev.skein.manager.capacity.rearrange.SickNodePlanner;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Planner;
@@ -12,6 +13,7 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.plan.VolumeStandbyPlanner;
+import dev.skein.model.node.NodeConditions;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.task.TaskStates;
@@ -29,6 +31,7 @@ import java.util.TreeSet;
 /// changed node counts too.
 final class IdleInvariants {
   private static final Duration STANDBY_LOOK_MAX = Duration.ofSeconds(10);
+  private static final Duration EVACUATION_RETRY_MAX = Duration.ofSeconds(30);
   private static final Duration BACKUP_RETRY_MAX = Duration.ofSeconds(2);
 
   private DirtyKeys changed = new DirtyKeys();
@@ -111,9 +114,11 @@ final class IdleInvariants {
     var due = core.alarms().getOrDefault(new DirtyKey.OfVolumeJobs(), Instant.MAX);
     var looksSoon = !due.isAfter(core.time(clock).plus(STANDBY_LOOK_MAX));
     var retriesSoon = retriesBackupSoon(state, core, clock);
+    var evacuatesSoon = retriesEvacuationSoon(state, core, clock);
     var prompt =
         fresh.stream()
             .filter(it -> !(looksSoon && it instanceof VolumeStandbyPlanner))
+            .filter(it -> !(evacuatesSoon && it instanceof SickNodePlanner))
             .filter(it -> !(retriesSoon && it instanceof VolumeBackupPlanner));
     var other = new ControlCore(prompt.toList(), state);
     for (var set : other.plan(core.time(clock))) {
@@ -144,6 +149,17 @@ final class IdleInvariants {
     return state.services().values().stream()
         .filter(service -> service.getSpec().hasVolumeBackup())
         .map(service -> core.alarms().get(new DirtyKey.OfService(service.getId())))
+        .anyMatch(due -> due != null && !due.isAfter(soon));
+  }
+
+  /// A replica that finds no healthy node is examined again at intervals, not at every change.
+  private static boolean retriesEvacuationSoon(
+      ClusterState state, ControlCore core, Instant clock) {
+    var soon = core.time(clock).plus(EVACUATION_RETRY_MAX);
+    return state.nodes().values().stream()
+        .filter(NodeConditions::failsStarts)
+        .flatMap(node -> state.tasksOfNode(node.getId()).stream())
+        .map(task -> core.alarms().get(new DirtyKey.OfSlot(Slot.of(task))))
         .anyMatch(due -> due != null && !due.isAfter(soon));
   }
 

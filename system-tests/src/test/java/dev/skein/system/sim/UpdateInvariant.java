@@ -72,11 +72,11 @@ final class UpdateInvariant {
         .anyMatch(task -> SlotHistory.mayStillRun(task, state));
   }
 
-  /// Whether the replacement is still pending although nothing of its slot is in its way, because
-  /// its node was lost, drained or paused meanwhile.
+  /// Whether the replacement still has no node although nothing of its slot is in its way, because
+  /// it gets no address, or its node was lost, drained or paused meanwhile.
   private static boolean hasLostItsPlace(@Nullable Task task, ClusterState state) {
     return task != null
-        && task.getStatus().getState() == TaskState.TASK_STATE_PENDING
+        && SlotHistory.wasNeverAssigned(task)
         && !SlotHistory.of(state, Slot.of(task)).hasOneThatMayRun(state);
   }
 

@@ -82,12 +82,21 @@ public final class RequirementsCache {
     return !isMovedByUpdate && requirementsOf(task).evicts(node);
   }
 
-  /// Whether an update stops the task even if no node can take a successor: its node has stopped
-  /// satisfying the task's own constraints too, or a global service no longer wants a task there.
+  /// Whether an update stops the task even if no node can take a successor: a global service no
+  /// longer wants a task on the node, or the node has changed so that the earlier constraints
+  /// exclude it too.
   public boolean isExcluded(Task task, Node node) {
+    if (currentRequirements().constraintsHold(node)) {
+      return false;
+    }
+    // The task may have been placed by the constraints of a later revision than its own.
     var own = SpecRevisions.find(service, task.getSpecVersion());
-    return !currentRequirements().constraintsHold(node)
-        && (task.getSlot() == 0 || (own != null && !requirementsOf(own).constraintsHold(node)));
+    return task.getSlot() == 0
+        || (own != null
+            && service.hasPreviousSpec()
+            && !requirementsOf(own).constraintsHold(node)
+            && !NodeRequirements.of(TaskChangeRules.revision(service.getPreviousSpec()))
+                .constraintsHold(node));
   }
 
   /// Whether the older of two tasks stays: it runs what the service asks for again, and its

@@ -38,21 +38,30 @@ import org.jspecify.annotations.Nullable;
 /// Keeps each filled slot running. It replaces ended tasks by their restart policy and lost ones at
 /// once, starts a replacement when its time has come, and ends the older of two tasks once the
 /// newer one runs. In a stop-first move, it ends the older task once the newer one is prepared.
-public record RestartPlanner(TaskFactory tasks) implements Planner {
+public final class RestartPlanner implements Planner {
   /// How long a replacement waits, beyond the stop grace period, for its predecessor to stop. A
   /// worker that can't kill a task must not keep the slot empty forever. SwarmKit's value. The
   /// replacement of a sole writer instead waits until that has stopped or its node is down.
   public static final Duration PREDECESSOR_WAIT_MAX = Duration.ofMinutes(1);
 
-  /// How often a stop-first move asks its service's disruption budget again.
-  private static final Duration BUDGET_RETRY = Duration.ofSeconds(1);
+  private final TaskFactory tasks;
+  // The slots that wait for a sole writer to stop, or for the disruption budget. Both depend on
+  // other
+  // slots, so every round examines them. This index is derived from the state.
+  private final Set<Slot> waiting = new TreeSet<>();
+
+  public RestartPlanner(TaskFactory tasks) {
+    this.tasks = tasks;
+  }
 
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var round = new Round(state, dirty.histories(state), now);
-    for (var slot : toLookAt(state, dirty)) {
-      round.lookAtPlace(slot);
-    }
+    var slots = toLookAt(state, dirty);
+    var waited = waiting.stream().filter(slot -> !slots.contains(slot)).toList();
+    waiting.clear();
+    slots.forEach(round::lookAtPlace);
+    waited.forEach(round::lookAtPlace);
     return round.plan.build();
   }
 
@@ -165,7 +174,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
       if (budget.takeDown(Slot.of(task))) {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       } else {
-        plan.wake(new DirtyKey.OfSlot(Slot.of(task)), now.plus(BUDGET_RETRY));
+        waiting.add(Slot.of(task));
       }
     }
 
@@ -250,8 +259,7 @@ public record RestartPlanner(TaskFactory tasks) implements Planner {
       }
       if (history.hasOneStoppingBeside(task, state)) {
         if (Replicas.stoppingSoleWriter(state, service.service(), history) != null) {
-          // A change of the service or of its other replicas may end the wait too.
-          plan.wake(new DirtyKey.OfSlot(slot), now.plus(PREDECESSOR_WAIT_MAX));
+          waiting.add(slot);
           return;
         }
         var patience =

@@ -128,7 +128,8 @@ final class RolloutProgress {
     }
     if (!SlotHistory.wasNeverAssigned(task)
         || HeldCapacity.isHeldFor(task)
-        || !HeldCapacity.isStored(state)) {
+        || !HeldCapacity.isStored(state)
+        || history.hasOneStoppingBeside(task, state)) {
       return false;
     }
     dependsOnCapacity = true;

@@ -113,6 +113,16 @@ class PlaceBeforeStopTest {
         .contains("It waits, because " + why + ".");
   }
 
+  @Test
+  void aConstraintThatComesBackLeavesTheReplicaRunningToo() {
+    world.nodes("a").create(on("gone", replicated("web", 1))).work();
+    update("web", spec -> spec.getTaskTemplateBuilder().clearPlacement());
+    world.work();
+    update("web", spec -> on("gone", spec));
+    world.passWorking(MINUTE);
+    assertThat(world.running("web")).hasSize(1);
+  }
+
   @ParameterizedTest
   @EnumSource(
       names = {"FAILURE_ACTION_PAUSE", "FAILURE_ACTION_CONTINUE", "FAILURE_ACTION_ROLLBACK"})

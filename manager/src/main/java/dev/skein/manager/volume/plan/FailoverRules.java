@@ -20,6 +20,7 @@ import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeCondition;
+import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
@@ -224,8 +225,7 @@ public final class FailoverRules {
       return "the standby was %d s old when the node went down, and the limit is %d s"
           .formatted(age.toSeconds(), settings.getMaxAge().getSeconds());
     }
-    var group = VolumeGroup.of(state, nodeId, standby.getVolumesList());
-    if (group.tasks().stream().noneMatch(TaskStates::wantsToRun)) {
+    if (!isAwaited(state, VolumeGroup.of(state, nodeId, standby.getVolumesList()))) {
       return "no replica waits for the volume";
     }
     var target = state.node(standby.getTargetNodeId());
@@ -239,6 +239,16 @@ public final class FailoverRules {
     return DrainMovePlanner.isGivenUp(failures)
         ? "its last failover has failed: " + failures.getLast().getMessage()
         : null;
+  }
+
+  /// Whether a replica wants to run with the volumes. One whose node rejects every task has only
+  /// an ended task during the restart delay, which the group does not list.
+  private static boolean isAwaited(ClusterState state, VolumeGroup group) {
+    return group.tasks().stream().anyMatch(TaskStates::wantsToRun)
+        || state.tasksOfNode(group.nodeId()).stream()
+            .filter(task -> task.getDesiredState() == TaskState.TASK_STATE_READY)
+            .flatMap(task -> VolumeGroup.volumesOf(state, task, group.nodeId()).stream())
+            .anyMatch(group.volumes()::contains);
   }
 
   /// Whether the owner's only fault is a second disk, and the volumes are in its data root.

@@ -45,7 +45,7 @@ public final class RebalanceCommands {
     return Leaf.of(
             "[OPTIONS] SERVICE",
             "Spread the tasks of a service evenly across eligible nodes. Each new task"
-                + " starts before the old task stops, regardless of the update order.")
+                + " starts before the old task stops, unless the two must not run at the same time.")
         .flags(DRY_RUN, MAX_MOVES, MOVE_VOLUMES, DETACH, ListingFlags.FORMAT)
         .naming(Naming.SERVICES)
         .examples("skein service rebalance --dry-run web", "skein service rebalance web")

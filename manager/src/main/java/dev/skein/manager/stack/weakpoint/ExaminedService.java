@@ -96,7 +96,8 @@ final class ExaminedService {
   boolean canBeDoubled() {
     return !ServiceStates.isMachine(service)
         && !ReplicaTraits.of(spec).has(Trait.FIXED_ADDRESS)
-        && DataMount.written(task).isEmpty()
+        && DataMount.written(task).stream()
+            .allMatch(mount -> mount.storage() == DataMount.Storage.HOST_PATH)
         && writtenVolumes().isEmpty()
         && paths().isEmpty()
         && devices().isEmpty()

@@ -8,6 +8,7 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.route.Routes;
 import dev.skein.model.service.Defaults;
@@ -200,12 +201,22 @@ final class CommitInvariants {
           other.getId().equals(task.getId())
               || goesOnInItsOwnRun(other, task, service)
               || !SlotHistory.mayStillRun(other, state)
+              || isStuckBeforeItsStart(other, state)
               || changedLately(other, state),
           "task %s may start beside %s, which is %s",
           task.getId(),
           other.getId(),
           other.getStatus().getState());
     }
+  }
+
+  /// A task that an unhealthy node has not begun to start is replaced without waiting for that
+  /// node.
+  private static boolean isStuckBeforeItsStart(Task task, ClusterState state) {
+    var node = state.node(task.getNodeId());
+    return node != null
+        && NodeConditions.failsStarts(node)
+        && TaskStates.isBefore(task.getStatus().getState(), TaskState.TASK_STATE_STARTING);
   }
 
   private static boolean goesOnInItsOwnRun(Task other, Task task, Service job) {

@@ -28,7 +28,7 @@ final class MoveInvariant {
       if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)
           && after != null) {
         if (before == null && !after.getMovedFrom().isEmpty()) {
-          isAskedFor(after, commit.before());
+          isAskedFor(after, commit);
           areNotTooMany(commit.after());
         }
         if (before == null && after.getMovedFrom().isEmpty()) {
@@ -41,10 +41,9 @@ final class MoveInvariant {
     }
   }
 
-  private static void isAskedFor(Task task, ClusterState state) {
-    var origin = state.task(task.getMovedFrom());
-    var node = origin == null ? null : state.node(origin.getNodeId());
-    if (node != null && NodeConditions.failsReplicas(node)) {
+  private static void isAskedFor(Task task, Commit commit) {
+    var state = commit.before();
+    if (leavesAnUnhealthyNode(task, state) || leavesAnUnhealthyNode(task, commit.after())) {
       return;
     }
     var cluster = state.cluster();
@@ -59,6 +58,12 @@ final class MoveInvariant {
         task.getMovedFrom(),
         task.getNodeId(),
         task.getId());
+  }
+
+  private static boolean leavesAnUnhealthyNode(Task task, ClusterState state) {
+    var origin = state.task(task.getMovedFrom());
+    var node = origin == null ? null : state.node(origin.getNodeId());
+    return node != null && NodeConditions.failsReplicas(node);
   }
 
   private static void areNotTooMany(ClusterState state) {

@@ -211,6 +211,7 @@ final class ProgressOracle {
         oracle.places(wanted, wanted.isPerNode() ? tasks.getFirst().getNodeId() : "").stream()
             .filter(node -> !SimulatedWorker.failsOn(wanted.task(), node.getId()))
             .filter(node -> wanted.namespaceOwners().stream().allMatch(it -> runsOn(it, node)))
+            .filter(_ -> wanted.namespaceOwners().stream().noneMatch(this::hasWaitingTask))
             .filter(
                 node ->
                     companions.stream()
@@ -227,6 +228,14 @@ final class ProgressOracle {
       return places;
     }
     return places.containsAll(anchors) ? List.copyOf(anchors) : List.of();
+  }
+
+  /// A sidecar may be paired with a task of its owner that does not run, and waits with it.
+  private boolean hasWaitingTask(String serviceName) {
+    var service = cluster.state().serviceByName(serviceName);
+    return service != null
+        && cluster.state().tasksOfService(service.getId()).stream()
+            .anyMatch(task -> TaskStates.isLive(task) && !works(task));
   }
 
   private boolean runsOn(String serviceName, Node node) {

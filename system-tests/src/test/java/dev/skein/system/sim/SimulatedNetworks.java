@@ -89,7 +89,10 @@ final class SimulatedNetworks {
               "task %s is %s in the networks %s".formatted(task.getId(), status, joined));
         }
         for (var each : task.getAttachmentsList()) {
-          Stream.concat(each.getAddressesList().stream(), Stream.of(each.getMacAddress()))
+          // A task that gets its address from the LAN holds a claim under its id.
+          var addresses =
+              each.getAddressesCount() > 0 ? each.getAddressesList() : List.of(task.getId());
+          Stream.concat(addresses.stream(), Stream.of(each.getMacAddress()))
               .filter(address -> !address.isEmpty())
               .forEach(address -> used.add(UniqueClaims.in(each.getNetworkId(), address)));
         }

@@ -44,8 +44,8 @@ public final class RebalanceCommands {
   static Leaf service() {
     return Leaf.of(
             "[OPTIONS] SERVICE",
-            "Spread the tasks of a service evenly across eligible nodes. Each new task"
-                + " starts before the old task stops, unless the two must not run at the same time.")
+            "Spread the tasks of a service evenly across eligible nodes. Each new task starts"
+                + " before the old task stops, unless the two must not run at the same time.")
         .flags(DRY_RUN, MAX_MOVES, MOVE_VOLUMES, DETACH, ListingFlags.FORMAT)
         .naming(Naming.SERVICES)
         .examples("skein service rebalance --dry-run web", "skein service rebalance web")

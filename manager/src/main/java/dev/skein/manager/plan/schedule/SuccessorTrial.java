@@ -66,7 +66,9 @@ public final class SuccessorTrial {
   /// @param tasks the successor, and the tasks that will follow it because they join its namespaces
   public record Place(Successor successor, Node node, List<Task> tasks) implements Result {}
 
-  /// @param reason why no node takes the successor, worded like the reason of a pending task
+  /// No node takes the successor.
+  ///
+  /// @param reason worded like the reason of a pending task
   public record NoPlace(String reason) implements Result {}
 
   /// The nodes that a task may have, whatever their capacity.

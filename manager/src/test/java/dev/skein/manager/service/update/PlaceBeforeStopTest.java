@@ -416,7 +416,6 @@ class PlaceBeforeStopTest {
   @Test
   void olderManagersGetNoNewFieldsAndTheReplicaStillKeepsRunning() {
     world.cluster(5).featureLevel(9);
-    world.node("a", node -> node.setManagerStatus(node.getManagerStatus()));
     world.node("a", node -> node.setDescription(node.getDescriptionBuilder().setFeatureLevel(9)));
     world.afterEachPlan(
         state -> {

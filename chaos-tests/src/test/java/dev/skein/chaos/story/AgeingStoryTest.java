@@ -104,9 +104,11 @@ final class AgeingStoryTest {
       var young = footprints();
       deploy(DEPLOYMENTS / 5 + 1, DEPLOYMENTS);
       var old = footprints();
-      assertThat(BlobStore.ofWorker(lab.node("m1").data().resolve("worker")).list())
-          .as("the manifest, configuration and layer of each kept build")
-          .hasSizeLessThan(BLOBS_MAX);
+      // A stack's definition keeps its images for at least a minute after its upload.
+      var blobs = BlobStore.ofWorker(lab.node("m1").data().resolve("worker"));
+      Await.soon(
+          "m1 holds only the manifest, configuration and layer of each kept build",
+          () -> assertThat(blobs.list()).hasSizeLessThan(BLOBS_MAX));
       young.forEach(
           (what, amount) -> {
             System.out.printf("%s: %d, and in the end %d%n", what, amount, old.get(what));

@@ -159,6 +159,17 @@ for address in 10.213.0.1 10.213.0.2 10.213.0.3 192.168.7.4; do await serves $ad
 on 4 'systemctl restart skein'
 await skein -H ssh://me@192.168.7.4 info
 
+step 'a package for a newer glibc is refused, and apt still works'
+mkdir -p newer/DEBIAN
+printf 'Package: skein\nVersion: 97.0\nArchitecture: %s\nMaintainer: test\nDescription: test\nDepends: libc6 (>= 99.1), nftables\n' \
+  "$(dpkg --print-architecture)" >newer/DEBIAN/control
+dpkg-deb -b newer . >/dev/null
+server 5
+refused skein cluster create --package skein_97.0_*.deb old root@10.213.0.5
+says 'the package needs glibc 99.1'
+on 5 'apt-get -qq check && ! dpkg -s skein 2>/dev/null' || fail 'the package was left unpacked'
+halt 5
+
 step 'the context goes to another manager while its own is down'
 halt 1
 await skein service ls

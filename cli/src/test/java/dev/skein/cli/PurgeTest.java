@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.skein.host.process.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -15,15 +14,17 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// What the package's `postrm` keeps, with mounts of its own. `dist/test` purges running nodes.
 @Tag("root")
 class PurgeTest {
-  /// Returns the script's messages, and then the files that hold "rows".
+  /// Returns the script's messages, and then the files that hold "rows". The node is in no cluster.
   private static String purge(String before) throws IOException {
     assumeTrue("root".equals(System.getProperty("user.name")), "mounts need root");
-    assumeTrue(!Files.exists(Path.of("/usr/lib/skein.removed")), "this machine is a node");
     var script =
         """
         for each in /var/lib /run /mnt; do mount -t tmpfs test $each; done
         mkdir -p /run/bin /var/lib/skein/volumes/empty/_data /var/lib/skein/volumes/empty/users
         ln -s /bin/true /run/bin/deb-systemd-helper
+        mkdir -p /run/removed/bin
+        echo '[ $1 != info ] || echo inactive /var/lib/skein' >/run/removed/bin/skein
+        chmod +x /run/removed/bin/skein
         put() { mkdir -p "${1%%/*}" && echo rows >"$1"; }
         cd /var/lib/skein/volumes
         touch .nodes empty/volume empty/users/task
@@ -35,7 +36,15 @@ class PurgeTest {
         """
             .formatted(before);
     var postrm = Files.readString(LauncherTest.REPOSITORY.resolve("dist/debian/postrm"));
-    return Programs.output("unshare", "--mount", "sh", "-ec", script, postrm);
+    var moved = postrm.replace("/usr/lib/skein.removed", "/run/removed");
+    return Programs.output("unshare", "--mount", "sh", "-ec", script, moved);
+  }
+
+  /// dpkg runs no `prerm` for a package that it has only unpacked.
+  @Test
+  void aPackageThatNeverRanKeepsTheStateOfAnotherDaemon() throws IOException {
+    assertThat(purge("rm -r /run/removed; put ../raft/log; put live/_data/a"))
+        .contains("is kept", "/var/lib/skein/raft/log", "/var/lib/skein/volumes/live/_data/a");
   }
 
   @Test

@@ -163,6 +163,11 @@ receive() {
   echo "$digest  $cache/skein.deb" | sha256sum -c --status || fail 'the package was damaged on its way: try again'
   is=$(dpkg-deb -W --showformat '${Package}_${Version}_${Architecture}' $cache/skein.deb 2>&1)
   [ "$is" = "skein_$1_$(dpkg --print-architecture)" ] || fail "the package is not what its file's name says: $is"
+  # dpkg would unpack such a package, and apt would then refuse to work until somebody removes it.
+  needs=$(dpkg-deb -f $cache/skein.deb Depends | sed -n 's/.*libc6 (>= \([^)]*\)).*/\1/p')
+  glibc=$(dpkg-query -Wf '${Version}' "libc6:$(dpkg --print-architecture)")
+  dpkg --compare-versions "$glibc" ge "$needs" ||
+    fail "the package needs glibc $needs, and this machine has ${glibc%%-*}: use a newer system, or build the package with a JDK such as Temurin"
 }
 
 # reserve PORTS: an older Skein would not start with this setting.

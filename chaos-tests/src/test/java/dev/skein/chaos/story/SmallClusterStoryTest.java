@@ -205,7 +205,7 @@ final class SmallClusterStoryTest {
     awaitHello(caller, "http://" + virtualIp.split("/", 2)[0]);
     assertThat(at("w1").run("doctor").out())
         .contains(
-            "of db: it waits for a leader: its volume data",
+            "of db: it waits for a leader: it has data in the volume data",
             "of shy: it waits for a leader: it has secrets");
 
     for (var manager : lab.managers()) {

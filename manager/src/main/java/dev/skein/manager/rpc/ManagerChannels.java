@@ -2,12 +2,16 @@ package dev.skein.manager.rpc;
 
 import dev.skein.common.net.EagerParsing;
 import io.grpc.ChannelCredentials;
+import io.grpc.ConnectivityState;
 import io.grpc.ManagedChannel;
 import io.grpc.netty.NettyChannelBuilder;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
+import java.util.random.RandomGenerator;
 
 /// Connections to managers, one per address, opened on first use. Thread-safe.
 public final class ManagerChannels implements AutoCloseable {
@@ -20,6 +24,8 @@ public final class ManagerChannels implements AutoCloseable {
 
   private static final int KEEP_ALIVE_SECONDS = 10;
   private static final int KEEP_ALIVE_TIMEOUT_SECONDS = 3;
+  private static final Set<ConnectivityState> USABLE =
+      Set.of(ConnectivityState.READY, ConnectivityState.IDLE);
 
   private final ChannelCredentials credentials;
   private final UnaryOperator<NettyChannelBuilder> settings;
@@ -61,6 +67,17 @@ public final class ManagerChannels implements AutoCloseable {
     var channel = to(address);
     channel.resetConnectBackoff();
     return channel;
+  }
+
+  /// The channel to a random one of these managers. It avoids those that did not accept the last
+  /// connection, and connects to them again for a later call.
+  ///
+  /// @param addresses must not be empty
+  public ManagedChannel toAny(List<String> addresses, RandomGenerator random) {
+    var all = addresses.stream().map(this::now).toList();
+    var usable = all.stream().filter(channel -> USABLE.contains(channel.getState(false))).toList();
+    var choices = usable.isEmpty() ? all : usable;
+    return choices.get(random.nextInt(choices.size()));
   }
 
   /// Uses new connections for new calls, because a connection keeps the certificate that it was

@@ -1,6 +1,7 @@
 package dev.skein.manager.rpc;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.Event;
@@ -18,6 +19,8 @@ import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.util.ArrayList;
+import java.util.List;
+import java.util.Random;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.LongStream;
@@ -86,6 +89,22 @@ class ManagerChannelsTest {
     assertThat(events().read().getIndex()).isEqualTo(1);
     assertThat(parsed.tryAcquire(2, 30, TimeUnit.SECONDS)).isTrue();
     assertThat(parsed.availablePermits()).as("messages that were not requested").isZero();
+  }
+
+  @Test
+  void aManagerThatRefusedAConnectionIsChosenOnlyIfThereIsNoOther() throws Exception {
+    var live = "127.0.0.1:" + server.getPort();
+    // The server listens only on the other address.
+    var dead = "127.0.0.2:" + server.getPort();
+    var call =
+        ControlGrpc.newBlockingStub(channels.to(dead)).events(EventsRequest.getDefaultInstance());
+    assertThatThrownBy(call::next).hasMessageContaining("UNAVAILABLE");
+    var random = new Random(1);
+
+    for (var i = 0; i < 20; i++) {
+      assertThat(channels.toAny(List.of(dead, live), random)).isSameAs(channels.to(live));
+    }
+    assertThat(channels.toAny(List.of(dead), random)).isSameAs(channels.to(dead));
   }
 
   @Test

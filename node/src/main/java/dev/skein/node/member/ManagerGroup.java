@@ -24,9 +24,7 @@ import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
-import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -109,10 +107,10 @@ public final class ManagerGroup {
   }
 
   /// A connection to any manager, as each forwards to the leader. Chosen at random, since some may
-  /// be down.
+  /// be cut off from it.
   Channel any() {
     var here = own.get();
-    var known = new ArrayList<>(record.get().getManagersList());
+    var known = record.get().getManagersList();
     // With an old certificate, the manager here finds no leader, but others still answer.
     if (here != null
         && here.isAdmitted()
@@ -122,8 +120,7 @@ public final class ManagerGroup {
     if (known.isEmpty()) {
       throw new IllegalStateException("no manager is known");
     }
-    Collections.shuffle(known, Random.from(random));
-    return channels.to(known.getFirst());
+    return channels.toAny(known, random);
   }
 
   /// Requests the data keys that a manager needs to start.

@@ -73,11 +73,13 @@ public final class ManagerChannels implements AutoCloseable {
   /// connection, and connects to them again for a later call.
   ///
   /// @param addresses must not be empty
-  public ManagedChannel toAny(List<String> addresses, RandomGenerator random) {
-    var all = addresses.stream().map(this::now).toList();
-    var usable = all.stream().filter(channel -> USABLE.contains(channel.getState(false))).toList();
-    var choices = usable.isEmpty() ? all : usable;
-    return choices.get(random.nextInt(choices.size()));
+  public synchronized ManagedChannel toAny(List<String> addresses, RandomGenerator random) {
+    var usable =
+        addresses.stream()
+            .filter(it -> !channels.containsKey(it) || USABLE.contains(now(it).getState(false)))
+            .toList();
+    var choices = usable.isEmpty() ? addresses : usable;
+    return to(choices.get(random.nextInt(choices.size())));
   }
 
   /// Uses new connections for new calls, because a connection keeps the certificate that it was

@@ -31,7 +31,7 @@ public final class ManagerReplacementPlanner implements Planner {
     if (cluster == null || (dirty.nodes().isEmpty() && !dirty.cluster())) {
       return plan.build();
     }
-    if (cluster.hasManagerReplacement() && !cluster.getManagerReplacement().hasEndedAt()) {
+    if (Autopilot.isReplacing(state)) {
       goOn(state, cluster, now, plan);
     } else if (Autopilot.isAtWork(state)
         && state.nodes().values().stream().noneMatch(ManagerReplacementPlanner::changesRole)) {

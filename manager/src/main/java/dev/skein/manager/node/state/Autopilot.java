@@ -33,6 +33,12 @@ public final class Autopilot {
         && !Reboots.isRunning(Reboots.of(state));
   }
 
+  /// Whether a promoted worker is on its way to replacing a dead manager.
+  public static boolean isReplacing(ClusterState state) {
+    var cluster = state.clusterOrEmpty();
+    return cluster.hasManagerReplacement() && !cluster.getManagerReplacement().hasEndedAt();
+  }
+
   /// How long a manager is down before it is replaced.
   public static Duration replaceAfter(ClusterState state) {
     var settings = state.clusterOrEmpty().getSpec().getOrchestration();
@@ -65,7 +71,7 @@ public final class Autopilot {
 
   /// What a user must do so that the autopilot replaces dead managers; empty if nothing.
   public static String advice(ClusterState state) {
-    if (isOn(state) && !candidates(state).isEmpty()) {
+    if (isReplacing(state) || (isOn(state) && !candidates(state).isEmpty())) {
       return "";
     }
     return (isOn(state)

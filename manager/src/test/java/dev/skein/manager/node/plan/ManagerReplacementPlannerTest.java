@@ -3,6 +3,7 @@ package dev.skein.manager.node.plan;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.node.query.ReplacementProblems;
+import dev.skein.manager.node.state.Autopilot;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.model.cluster.FeatureLevels;
@@ -83,6 +84,7 @@ class ManagerReplacementPlannerTest {
     assertThat(wantedManagers()).containsExactly("m1", "m2", "m3");
     world.pass(Duration.ofSeconds(2));
     assertThat(wantedManagers()).containsExactly("m1", "m2", "m3", "w2");
+    assertThat(Autopilot.advice(world.state())).as("the advice during the promotion").isEmpty();
 
     world.changeLeader().node("w2", ManagerReplacementPlannerTest::asManager).settle();
 

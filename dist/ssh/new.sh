@@ -167,7 +167,8 @@ dpkg-deb -b newer . >/dev/null
 server 5
 refused skein cluster create --package skein_97.0_*.deb old root@10.213.0.5
 says 'the package needs glibc 99.1'
-on 5 'apt-get -qq check && ! dpkg -s skein 2>/dev/null' || fail 'the package was left unpacked'
+# The installation of the dependencies may still hold apt's lock.
+on 5 'apt-get -qq -o DPkg::Lock::Timeout=300 check && ! dpkg -s skein 2>/dev/null' || fail 'the package was left unpacked'
 halt 5
 
 step 'the context goes to another manager while its own is down'

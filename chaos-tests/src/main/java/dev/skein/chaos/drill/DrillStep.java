@@ -27,9 +27,6 @@ final class DrillStep {
   /// The same while a task starts or a volume moves.
   static final Duration UNDER_WAY_MAX = Duration.ofMinutes(3);
 
-  /// By then the managers have noticed a dead node, and have placed what can be placed.
-  private static final Duration SETTLED = Duration.ofSeconds(10);
-
   private static final Duration ALERTS_EVERY = Duration.ofSeconds(1);
 
   private final Stage stage;
@@ -129,20 +126,12 @@ final class DrillStep {
       await("the fault to begin");
     }
     var begin = now();
-    var hadTasks = before.stream().anyMatch(task -> task.node().equals(place.node()));
+    var hold = new NodeHold(before.stream().anyMatch(task -> task.node().equals(place.node())));
     while (step.fault().isHeld() && injector.bar().state().equals("in force")) {
       await("the stack to do without " + name);
       absence = recovery.without(place.node(), before, step.fault() == DrillFault.DRAIN);
-      var cover = absence.cover();
       var held = Duration.ofNanos(now() - begin);
-      var enough =
-          switch (cover) {
-            case FULL -> hadTasks ? recovery.quiet() : SETTLED;
-            case PARTIAL -> SETTLED;
-            case NONE -> DrillFault.HOLD;
-          };
-      if (held.compareTo(enough) >= 0
-          && (cover == NodeAbsence.Cover.FULL || !recovery.isUnderWay())) {
+      if (hold.isEnough(absence, held, recovery.quiet(), recovery::isUnderWay)) {
         stop.countDown();
         break;
       }

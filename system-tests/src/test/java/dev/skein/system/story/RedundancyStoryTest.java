@@ -114,7 +114,10 @@ final class RedundancyStoryTest {
             assertThat(
                     m1.cli().ok("node", "inspect", "-f", "{{.ManagerStatus.Reachability}}", former))
                 .isEqualTo("unreachable"));
-    assertThat(problems()).contains("skein node rm " + former);
+    // The new node has the same name, and counts as down until its join has returned.
+    Await.soon(
+        "the problem names the former manager",
+        () -> assertThat(problems()).contains("skein node rm " + former));
     m1.cli().ok("node", "demote", former);
     CLUSTER.awaitReady(5, 3);
   }

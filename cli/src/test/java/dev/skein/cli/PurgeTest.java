@@ -23,7 +23,12 @@ class PurgeTest {
         mkdir -p /run/bin /var/lib/skein/volumes/empty/_data /var/lib/skein/volumes/empty/users
         ln -s /bin/true /run/bin/deb-systemd-helper
         mkdir -p /run/removed/bin
-        echo '[ $1 != info ] || echo inactive /var/lib/skein' >/run/removed/bin/skein
+        cat >/run/removed/bin/skein <<'END'
+        case "$*" in
+          info*) echo inactive /var/lib/skein ;;
+          *--socket*) exec tail -f /dev/null ;;
+        esac
+        END
         chmod +x /run/removed/bin/skein
         put() { mkdir -p "${1%%/*}" && echo rows >"$1"; }
         cd /var/lib/skein/volumes

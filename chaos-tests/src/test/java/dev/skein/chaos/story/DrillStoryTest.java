@@ -253,7 +253,9 @@ final class DrillStoryTest {
     assertThat(standby.condition()).contains("shop_db does not replicate");
     standby.compose().forEach(DrillStoryTest::apply);
     deploy();
-    skein("chaos drill shop").ok();
+    // A request for a lost replica waits a second for its retry. At the low rate that a busy
+    // machine calibrates, three such requests in a row would be an outage.
+    skein("chaos drill --rate 10 shop").ok();
 
     var mended = lastRows();
     assertThat(of(mended, "web")).hasSize(9).allMatch(row -> row.verdict() == Verdict.GOOD);

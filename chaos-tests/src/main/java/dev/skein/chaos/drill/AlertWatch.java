@@ -23,7 +23,9 @@ import java.util.TreeSet;
 /// thread-safe.
 ///
 /// The API shows only when a receiver has last taken a message, which may be the recovery from an
-/// earlier fault. A message therefore counts only if a new problem was old enough for it.
+/// earlier fault. The leader adds to such a message every problem that has lasted for half of the
+/// channel's delay, and sends no second one. So a message counts if a new problem was that old, and
+/// then lasts for the whole delay.
 final class AlertWatch {
 
   private static final int ANSWER_SECONDS = 2;
@@ -35,6 +37,7 @@ final class AlertWatch {
   private final Set<String> earlier = new HashSet<>();
   private final Map<String, Long> firstSeenNanos = new HashMap<>();
   private final Map<String, AlertChannel> channels = new HashMap<>();
+  private final Set<String> messaged = new HashSet<>();
   private final Set<String> listed = new TreeSet<>();
   private final Set<String> told = new TreeSet<>();
   private Duration oldest = Duration.ZERO;
@@ -80,10 +83,14 @@ final class AlertWatch {
     hasLooked = true;
     for (var channel : now) {
       var before = channels.put(channel.getId(), channel);
-      if (before != null
-          && channel.getSpec().getFormat() != AlertFormat.ALERT_FORMAT_HEARTBEAT
-          && !before.getStatus().getLastSentAt().equals(channel.getStatus().getLastSentAt())
-          && isDue(channel)) {
+      var hasNewMessage =
+          before != null
+              && channel.getSpec().getFormat() != AlertFormat.ALERT_FORMAT_HEARTBEAT
+              && !before.getStatus().getLastSentAt().equals(channel.getStatus().getLastSentAt());
+      if (hasNewMessage) {
+        messaged.add(channel.getId());
+      }
+      if ((hasNewMessage && failedOver) || (messaged.contains(channel.getId()) && isDue(channel))) {
         told.add(channel.getSpec().getName());
       }
     }
@@ -93,8 +100,8 @@ final class AlertWatch {
     var spec = channel.getSpec();
     var after = spec.hasAfter() ? Duration.ofSeconds(spec.getAfter().getSeconds()) : AFTER_DEFAULT;
     var sentAt = Times.instant(channel.getStatus().getLastSentAt());
-    return failedOver
-        || (!sentAt.minus(after).isBefore(began) && oldest.plus(LAG).compareTo(after) >= 0);
+    return !sentAt.minus(after.dividedBy(2)).isBefore(began)
+        && oldest.plus(LAG).compareTo(after) >= 0;
   }
 
   /// The types of the new problems.

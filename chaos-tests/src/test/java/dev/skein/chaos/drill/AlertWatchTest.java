@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.Timestamp;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -12,7 +13,11 @@ import org.junit.jupiter.api.Test;
 final class AlertWatchTest {
 
   private static final Problem OLD = Problem.newBuilder().setId("backup-missing/db").build();
-  private static final Problem DOWN = Problem.newBuilder().setId("node-down/w1").build();
+  private static final Problem DOWN =
+      Problem.newBuilder()
+          .setId("node-down/w1")
+          .setSince(Timestamp.newBuilder().setSeconds(3))
+          .build();
 
   private final AlertWatch watch = new AlertWatch();
 
@@ -38,14 +43,41 @@ final class AlertWatchTest {
   }
 
   @Test
-  void aMessageAboutAnEarlierFaultDoesNotCountShortlyBeforeTheNewProblemIsDue() {
-    var down = DOWN.toBuilder().setSince(Timestamp.newBuilder().setSeconds(3)).build();
+  void aMessageAboutAnEarlierFaultDoesNotCountIfTheNewProblemWasTooYoungForIt() {
     look(0, 0, OLD);
-    look(3, 0, OLD, down);
-    look(30, 29, OLD, down);
+    look(3, 0, OLD, DOWN);
+    look(18, 17, OLD, DOWN);
+    look(46, 17, OLD, DOWN);
     assertThat(watch.told()).isEmpty();
 
-    look(34, 33, OLD, down);
+    look(48, 47, OLD, DOWN);
+    assertThat(watch.told()).containsExactly("ops");
+  }
+
+  @Test
+  void aProblemThatSharedAnEarlierFaultsMessageCountsOnceItHasLasted() {
+    look(0, 0, OLD);
+    look(3, 0, OLD, DOWN);
+    look(20, 19, OLD, DOWN);
+    assertThat(watch.told()).isEmpty();
+
+    look(34, 19, OLD, DOWN);
+    assertThat(watch.told()).containsExactly("ops");
+  }
+
+  @Test
+  void aFailoverCountsWithTheNextMessage() {
+    var failover =
+        Problem.newBuilder()
+            .setId("failed-over/db")
+            .setType(ProblemType.PROBLEM_TYPE_FAILED_OVER)
+            .build();
+    look(0, 0, OLD);
+    look(3, 2, OLD);
+    look(6, 2, OLD, failover);
+    assertThat(watch.told()).isEmpty();
+
+    look(8, 7, OLD, failover);
     assertThat(watch.told()).containsExactly("ops");
   }
 }

@@ -11,7 +11,6 @@ import dev.skein.proto.v1.ProblemType;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -35,18 +34,24 @@ final class AlertWatch {
   private static final Duration LAG = Duration.ofSeconds(5);
 
   private final Set<String> earlier = new HashSet<>();
-  private final Map<String, Long> firstSeenNanos = new HashMap<>();
+  private final Map<String, Sighting> sightings = new HashMap<>();
   private final Map<String, AlertChannel> channels = new HashMap<>();
   private final Set<String> messaged = new HashSet<>();
   private final Set<String> listed = new TreeSet<>();
   private final Set<String> told = new TreeSet<>();
-  private Duration oldest = Duration.ZERO;
-
-  /// When the first new problem began, by the leader's clock.
-  private Instant began = Instant.MAX;
-
   private boolean failedOver;
   private boolean hasLooked;
+
+  /// @param since when a new problem began, by the leader's clock
+  private record Sighting(Instant since, long firstNanos, long lastNanos) {
+    boolean wasTold(Instant sentAt, Duration after) {
+      var age = since.until(sentAt);
+      var lasted = Duration.ofNanos(lastNanos - firstNanos);
+      return age.compareTo(after) >= 0
+          ? lasted.plus(LAG).compareTo(after) >= 0
+          : age.compareTo(after.dividedBy(2)) >= 0 && lasted.compareTo(after) >= 0;
+    }
+  }
 
   /// Asks the first of the managers that answers. The first look must precede the fault.
   void look(List<ManagerEndpoint> managers, long nanos) {
@@ -75,9 +80,10 @@ final class AlertWatch {
       } else if (!earlier.contains(key)) {
         listed.add(problem.getId().split("/", 2)[0]);
         failedOver |= problem.getType() == ProblemType.PROBLEM_TYPE_FAILED_OVER;
-        var age = Duration.ofNanos(nanos - firstSeenNanos.computeIfAbsent(key, _ -> nanos));
-        oldest = age.compareTo(oldest) > 0 ? age : oldest;
-        began = Collections.min(List.of(began, Times.instant(problem.getSince())));
+        sightings.merge(
+            key,
+            new Sighting(Times.instant(problem.getSince()), nanos, nanos),
+            (first, _) -> new Sighting(first.since, first.firstNanos, nanos));
       }
     }
     hasLooked = true;
@@ -100,8 +106,7 @@ final class AlertWatch {
     var spec = channel.getSpec();
     var after = spec.hasAfter() ? Duration.ofSeconds(spec.getAfter().getSeconds()) : AFTER_DEFAULT;
     var sentAt = Times.instant(channel.getStatus().getLastSentAt());
-    return !sentAt.minus(after.dividedBy(2)).isBefore(began)
-        && oldest.plus(LAG).compareTo(after) >= 0;
+    return sightings.values().stream().anyMatch(it -> it.wasTold(sentAt, after));
   }
 
   /// The types of the new problems.

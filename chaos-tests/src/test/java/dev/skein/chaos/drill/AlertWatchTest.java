@@ -59,10 +59,26 @@ final class AlertWatchTest {
     look(0, 0, OLD);
     look(3, 0, OLD, DOWN);
     look(20, 19, OLD, DOWN);
+    look(32, 19, OLD, DOWN);
     assertThat(watch.told()).isEmpty();
 
     look(34, 19, OLD, DOWN);
     assertThat(watch.told()).containsExactly("ops");
+  }
+
+  @Test
+  void oneProblemMustBeOldEnoughForTheMessageAndLast() {
+    var later =
+        Problem.newBuilder()
+            .setId("replicas-failing/db")
+            .setSince(Timestamp.newBuilder().setSeconds(13))
+            .build();
+    look(0, 0, OLD);
+    look(3, 0, OLD, DOWN);
+    look(13, 0, OLD, later);
+    look(20, 19, OLD, later);
+    look(45, 19, OLD, later);
+    assertThat(watch.told()).isEmpty();
   }
 
   @Test

@@ -210,6 +210,10 @@ abstract class ScaleStory {
   @Order(8)
   @ReleaseOnly(cheaper = {"RebalancePlanTest", "RearrangePlannerTest", "SimulatedClusterTest"})
   void aServiceSpreadsByItselfOntoNodesThatReturnOrJoin() throws Exception {
+    // The consolidation may have moved a replica to w2. If that task died with its node, the move
+    // would count as failed, and the automatic rebalance would avoid w2.
+    cli.ok("service", "update", "--force", "web");
+    Await.soon("the old tasks have gone", () -> assertThat(Tasks.alive(CLUSTER, "web")).hasSize(4));
     cli.ok("swarm", "update", "--auto-rebalance");
     var returning = CLUSTER.node("w2");
     var id = returning.id();

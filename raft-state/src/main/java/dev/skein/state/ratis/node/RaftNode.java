@@ -30,6 +30,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
@@ -64,6 +65,7 @@ public final class RaftNode implements AutoCloseable {
   private final SealedStateMachine machine;
   private final ExecutorService completions;
   private final ReadIndex reads;
+  private final AtomicBoolean ended = new AtomicBoolean();
 
   // Set by start, in this order.
   private volatile @Nullable RatisServer server;
@@ -117,7 +119,7 @@ public final class RaftNode implements AutoCloseable {
     server = opened;
     RaftServer.Division started;
     try {
-      started = opened.start(machine);
+      started = opened.start(machine, ended);
     } catch (IOException e) {
       close();
       throw e;
@@ -266,6 +268,7 @@ public final class RaftNode implements AutoCloseable {
   /// leadership first to spare the group an election.
   @Override
   public void close() {
+    ended.set(true);
     closed = true;
     RaftHealthWatch looking = watch;
     if (looking != null) {
@@ -353,6 +356,7 @@ public final class RaftNode implements AutoCloseable {
 
   private void fail(Throwable cause) {
     if (!failed && !closed) {
+      ended.set(true);
       failed = true;
       LOG.error("this manager stops serving", cause);
       commit.close("this manager failed: " + cause.getMessage());

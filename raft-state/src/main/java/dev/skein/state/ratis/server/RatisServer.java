@@ -19,6 +19,7 @@ import java.net.BindException;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -89,8 +90,10 @@ public final class RatisServer implements AutoCloseable {
 
   /// Loads the state into `machine`, opens the port and joins the group.
   ///
+  /// @param ended set by the caller once this member has failed or is closing
   /// @throws IOException see `RaftNode.start`
-  public RaftServer.Division start(SealedStateMachine machine) throws IOException {
+  public RaftServer.Division start(SealedStateMachine machine, AtomicBoolean ended)
+      throws IOException {
     keepProcessAlive();
     RaftGroupId group = RaftGroupId.valueOf(directory.groupId());
     List<RaftPeer> bootstrap = directory.bootstrap().stream().map(RaftMembership::peer).toList();
@@ -101,6 +104,7 @@ public final class RatisServer implements AutoCloseable {
       RaftServer built =
           RaftServer.newBuilder()
               .setServerId(self)
+              .setThreadGroup(new RatisThreads(self.toString(), ended))
               .setGroup(RaftGroup.valueOf(group, bootstrap))
               .setOption(RaftStorage.StartupOption.RECOVER)
               .setStateMachineRegistry(any -> machine)

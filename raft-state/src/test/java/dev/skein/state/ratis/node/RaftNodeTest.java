@@ -27,7 +27,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.logging.Level;
@@ -91,6 +93,41 @@ final class RaftNodeTest {
       }
       TestCluster.await("the removal", () -> slow.events.contains("removed"));
       assertThat(slow.failures).isEmpty();
+    }
+  }
+
+  @Test
+  void anExceptionInARatisThreadEndsTheDaemonOnlyUntilTheMemberHasFailed() throws Exception {
+    List<Throwable> fatal = new CopyOnWriteArrayList<>();
+    ThreadGroup daemon =
+        new ThreadGroup("daemon") {
+          @Override
+          public void uncaughtException(Thread thread, Throwable cause) {
+            fatal.add(cause);
+          }
+        };
+    FutureTask<TestCluster> start = new FutureTask<>(() -> TestCluster.of(1, root));
+    Thread.ofPlatform().group(daemon).start(start);
+    try (TestCluster cluster = start.get(60, TimeUnit.SECONDS)) {
+      Member leader = cluster.awaitLeader();
+      var division = leader.node.server().division();
+      Thread committer =
+          Thread.getAllStackTraces().keySet().stream()
+              .filter(thread -> thread.getName().endsWith("-LeaderStateImpl"))
+              .filter(thread -> daemon.parentOf(thread.getThreadGroup()))
+              .findFirst()
+              .orElseThrow();
+      var handler = committer.getUncaughtExceptionHandler();
+      var bug = new IllegalStateException("a bug");
+      var inPool = new IllegalStateException("a bug in a shared pool");
+
+      handler.uncaughtException(committer, bug);
+      division.getStateMachine().event().notifyLogFailed(new IOException("No space left"), null);
+      TestCluster.await("the failure", () -> !leader.failures.isEmpty());
+      handler.uncaughtException(committer, new IllegalStateException("the log is closed"));
+      handler.uncaughtException(Thread.currentThread(), inPool);
+
+      assertThat(fatal).containsExactly(bug, inPool);
     }
   }
 

@@ -9,6 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.admission.Specs;
+import dev.skein.manager.capacity.rearrange.MovableTasks;
+import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
@@ -38,12 +40,14 @@ import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
 import dev.skein.state.ratis.PeerStatus;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -236,6 +240,64 @@ final class ProblemFinderTest {
     }
     world.passWorking(ofMinutes(2));
     assertThat(ids()).isEmpty();
+  }
+
+  @Test
+  void anOldCrashIsNoProblemWhileADrainStartsTheReplacement() {
+    var spec = replicated("web", 1);
+    spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
+    world.create(spec).passWorking(ofMinutes(1));
+    world.fail(world.slot("web", 1)).passWorking(ofMinutes(20));
+    var old = world.running("web").getFirst();
+    assertThat(old.getRestarts()).isEqualTo(1);
+
+    world.drain(old.getNodeId()).settle().pass(ofMinutes(1));
+
+    assertThat(world.running("web")).containsExactly(old);
+    assertThat(world.state().tasksOfService(old.getServiceId())).hasSize(3);
+    assertThat(ids()).isEmpty();
+
+    world.pass(ofMinutes(15));
+    assertThat(ids()).as("a start that stalls").containsExactly("replicas-failing/web");
+  }
+
+  @Test
+  void theCrashOfAFailedMoveIsNoProblemAfterALaterDrain() {
+    world.create(replicated("web", 1)).passWorking(ofMinutes(1));
+    world.fail(world.slot("web", 1)).passWorking(ofMinutes(20));
+    var old = world.running("web").getFirst();
+    var target = old.getNodeId().equals("a") ? "b" : "a";
+    var tasks = new TaskFactory(new IdSource(new Random(4711)));
+    var moved = MovableTasks.successor(world.state(), tasks, old, target, world.now()).build();
+    world.change(ChangeSets.create(moved));
+    world.settle().fail(world.state().task(moved.getId())).passWorking(ofMinutes(20));
+    assertThat(world.running("web")).singleElement().matches(it -> it.getId().equals(old.getId()));
+
+    world.drain(old.getNodeId()).passWorking(ofSeconds(1));
+
+    assertThat(world.running("web")).singleElement().matches(it -> !it.getId().equals(old.getId()));
+    assertThat(ids()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {0, 5})
+  void aDrainsReplacementThatCrashesIsAProblemWhileTheOldTaskRuns(int historyLimit) {
+    var world = new World().cluster(historyLimit).nodes("a", "b");
+    var spec = replicated("web", 1);
+    spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
+    var old = world.create(spec).passWorking(ofMinutes(1)).running("web").getFirst();
+    world.drain(old.getNodeId()).settle();
+    var replacement =
+        world.state().tasksOfService(old.getServiceId()).stream()
+            .filter(task -> !task.getId().equals(old.getId()))
+            .findFirst()
+            .orElseThrow();
+
+    world.pass(ofSeconds(1)).fail(replacement).settle();
+
+    assertThat(world.running("web")).containsExactly(old);
+    var seen = new Observation(world.state(), Map.of(), peers, world.now());
+    assertThat(ids(ProblemFinder.of(seen))).containsExactly("replicas-failing/web");
   }
 
   @Test

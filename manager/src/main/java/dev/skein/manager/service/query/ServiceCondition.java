@@ -361,7 +361,12 @@ public final class ServiceCondition {
     if (before == null) {
       return task.hasStartAfter() ? Task.getDefaultInstance() : null;
     }
-    return TaskStates.isTerminal(before.getStatus().getState()) && hasCrashed(before)
+    // The new task of a drain or move inherits the restart count, but an old crash is not its own.
+    var isOld =
+        Times.instant(before.getUpdatedAt())
+            .plus(STABLE)
+            .isBefore(Times.instant(task.getCreatedAt()));
+    return !isOld && TaskStates.isTerminal(before.getStatus().getState()) && hasCrashed(before)
         ? before
         : null;
   }

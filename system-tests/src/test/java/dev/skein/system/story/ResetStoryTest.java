@@ -82,6 +82,9 @@ final class ResetStoryTest {
 
       System.out.println("reset at the server: " + server + "; clients reconnected: " + clients);
       assertThat(List.of(server, clients)).allMatch(time -> time.compareTo(TARGET) < 0);
+
+      // The lab can clean up only after a node whose disk is mounted.
+      w1.start();
     }
   }
 }

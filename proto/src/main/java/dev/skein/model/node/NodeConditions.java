@@ -13,12 +13,16 @@ import org.jspecify.annotations.Nullable;
 public final class NodeConditions {
   private NodeConditions() {}
 
-  /// Whether the node gets only the tasks that no healthy node can take. A proxy serves the
-  /// replicas of all nodes, so its failure says nothing about the node's own.
+  /// Whether the node gets only the tasks that no healthy node can take.
   public static boolean isSick(Node node) {
     return node.getConditionsCount() > 0
-        && node.getConditionsList().stream()
-            .anyMatch(each -> each.getType() != NodePart.NODE_PART_PROXY);
+        && node.getConditionsList().stream().anyMatch(NodeConditions::makesSick);
+  }
+
+  /// Whether this condition alone makes [#isSick] true. A proxy serves the replicas of all nodes,
+  /// so its failure says nothing about the node's own.
+  public static boolean makesSick(NodeCondition condition) {
+    return condition.getType() != NodePart.NODE_PART_PROXY;
   }
 
   /// Whether the node's new tasks fail, wait or serve nobody.

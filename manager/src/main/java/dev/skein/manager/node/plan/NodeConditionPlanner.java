@@ -7,6 +7,7 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
+import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
@@ -19,8 +20,11 @@ import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.EnumMap;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// Derives each ready node's conditions from the nodes' descriptions. A condition comes at once,
@@ -33,6 +37,9 @@ public final class NodeConditionPlanner implements Planner {
   /// A node flaps if its last [NodeStates#RETURNS_KEPT] returns lie within this time.
   static final Duration FLAPPING_WINDOW = Duration.ofMinutes(2);
 
+  /// How long a fault can make tasks fail before it is detected. Flapping takes the longest.
+  static final Duration UNDETECTED_MAX = FLAPPING_WINDOW;
+
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
@@ -42,6 +49,7 @@ public final class NodeConditionPlanner implements Planner {
     }
     var hasReports = state.nodes().values().stream().anyMatch(NodeConditionPlanner::missesPeers);
     var links = hasReports ? new BadLinks(state, now) : null;
+    var faultsBegan = new HashMap<String, Instant>();
     for (var node : state.nodes().values()) {
       if (!NodeStates.isReady(node)) {
         continue;
@@ -60,9 +68,21 @@ public final class NodeConditionPlanner implements Planner {
           .forEach(each -> plan.wake(key, Times.instant(each.getUntil())));
       if (!next.equals(node.getConditionsList())) {
         plan.update(node.toBuilder().clearConditions().addAllConditions(next).build());
+        beginOfEnded(node, next).ifPresent(began -> faultsBegan.put(node.getId(), began));
       }
     }
+    // Failures during a fault that is over say nothing about the node now.
+    SlotFailures.forgetting(state, faultsBegan).forEach(plan::update);
     return plan.build();
+  }
+
+  /// The earliest time at which a fault may have begun whose condition ends now.
+  private static Optional<Instant> beginOfEnded(Node node, List<NodeCondition> next) {
+    return node.getConditionsList().stream()
+        .filter(NodeConditions::makesSick)
+        .filter(former -> next.stream().noneMatch(each -> each.getType() == former.getType()))
+        .map(former -> Times.instant(former.getSince()).minus(UNDETECTED_MAX))
+        .min(Comparator.naturalOrder());
   }
 
   private static boolean missesPeers(Node node) {

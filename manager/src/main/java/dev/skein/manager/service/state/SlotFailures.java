@@ -11,8 +11,10 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// Records on which nodes a slot has failed, so that the scheduler tries other nodes. Each task
@@ -69,6 +71,27 @@ public final class SlotFailures {
     }
     running.forEach(task -> byNode.remove(task.getNodeId()));
     return byNode.values().stream().limit(NODES_MAX).toList();
+  }
+
+  /// Removes recent failures on some nodes from the live tasks, and returns the changed tasks.
+  ///
+  /// @param after by node id, the time after which failures on the node no longer count
+  public static List<Task> forgetting(ClusterState state, Map<String, Instant> after) {
+    if (after.isEmpty()) {
+      return List.of();
+    }
+    Predicate<NodeFailures> isForgotten =
+        entry ->
+            Times.instant(entry.getLastAt())
+                .isAfter(after.getOrDefault(entry.getNodeId(), Instant.MAX));
+    var changed = new ArrayList<Task>();
+    for (var task : state.tasks().values()) {
+      if (TaskStates.isLive(task) && task.getFailuresList().stream().anyMatch(isForgotten)) {
+        var kept = task.getFailuresList().stream().filter(isForgotten.negate()).toList();
+        changed.add(task.toBuilder().clearFailures().addAllFailures(kept).build());
+      }
+    }
+    return changed;
   }
 
   /// Returns the task's record without its own node.

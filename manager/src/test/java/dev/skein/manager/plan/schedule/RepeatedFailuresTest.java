@@ -5,7 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeConditions;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.NodeAilment;
+import dev.skein.proto.v1.NodeChecks;
+import dev.skein.proto.v1.NodePart;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -17,6 +21,7 @@ import java.util.List;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// A slot that keeps failing on a node tries other nodes.
@@ -150,16 +155,83 @@ class RepeatedFailuresTest {
 
   @Test
   void theAutopilotTriesThatNodeAgainOnlyAfterAnHour() {
+    failOnAWithTheAutopilotOn();
+    world.passWorking(Duration.ofMinutes(55));
+    assertThat(nodes()).doesNotContain("a");
+    world.passWorking(Duration.ofMinutes(10));
+    assertThat(nodes()).containsExactlyInAnyOrder("a", "b", "c");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "NODE_PART_DISK, NODE_AILMENT_FULL",
+    "NODE_PART_DISK, NODE_AILMENT_HANGS",
+    "NODE_PART_RUNTIME, NODE_AILMENT_FAILS"
+  })
+  void theAutopilotUsesANodeAgainOnceTheFaultBehindTheFailuresIsOver(
+      NodePart part, NodeAilment ailment) {
+    failOnAWithTheAutopilotOn();
+
+    haveCondition("a", part, ailment);
+    assertThat(nodes()).doesNotContain("a");
+    world.changeLeader().passWorking(Duration.ofMinutes(2));
+
+    assertThat(nodes()).containsExactlyInAnyOrder("a", "b", "c");
+  }
+
+  @Test
+  void aServiceThatCausesTheFaultIsMovedBackOnlyOnce() {
+    failOnAWithTheAutopilotOn();
+    failedOn.clear();
+
+    for (var i = 0; i < 5; i++) {
+      haveCondition("a", NodePart.NODE_PART_DISK, NodeAilment.NODE_AILMENT_FULL);
+      run(90, "a"::equals);
+    }
+
+    assertThat(failedOn).hasSize(2);
+  }
+
+  @Test
+  void aLaterFaultOfTheNodeDoesNotExplainTheFailures() {
+    failOnAWithTheAutopilotOn();
+    world.passWorking(Duration.ofMinutes(3));
+
+    haveCondition("a", NodePart.NODE_PART_DISK, NodeAilment.NODE_AILMENT_FULL);
+    world.passWorking(Duration.ofMinutes(5));
+
+    assertThat(nodes()).hasSize(3).doesNotContain("a");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"b, NODE_PART_RUNTIME", "a, NODE_PART_PROXY"})
+  void aFaultOfAnotherNodeOrOfTheProxyDoesNotExplainTheFailures(String node, NodePart part) {
+    failOnAWithTheAutopilotOn();
+
+    haveCondition(node, part, NodeAilment.NODE_AILMENT_FAILS);
+    world.passWorking(Duration.ofMinutes(5));
+
+    assertThat(nodes()).hasSize(3).doesNotContain("a");
+  }
+
+  private void failOnAWithTheAutopilotOn() {
     cluster(5, "a", "b", "c");
     var cluster = world.state().clusterOrEmpty().toBuilder();
     cluster.getSpecBuilder().getOrchestrationBuilder().setAutopilot(true);
     world.change(ChangeSets.update(cluster.build()));
     world.create(replicated("web", 3));
     run(30, "a"::equals);
-    world.passWorking(Duration.ofMinutes(55));
-    assertThat(nodes()).doesNotContain("a");
-    world.passWorking(Duration.ofMinutes(10));
-    assertThat(nodes()).containsExactlyInAnyOrder("a", "b", "c");
+  }
+
+  /// Lets a node report a condition for a few seconds.
+  private void haveCondition(String name, NodePart part, NodeAilment ailment) {
+    report(name, NodeChecks.newBuilder().addConditions(NodeConditions.of(part, ailment, "broken")));
+    world.passWorking(Duration.ofSeconds(5));
+    report(name, NodeChecks.newBuilder());
+  }
+
+  private void report(String name, NodeChecks.Builder checks) {
+    world.node(name, node -> node.setDescription(node.getDescriptionBuilder().setChecks(checks)));
   }
 
   @Test

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
 
 /// Lets a cluster live through one day after another, and records what is seen from outside. Each
 /// day begins where the previous one has ended, so no moment goes unjudged.
@@ -130,12 +131,19 @@ final class MonthRun implements AutoCloseable {
   /// an hour.
   private Map<Check, String> awaitRedundancy(Day day) throws IOException {
     Set<Check> inherited = days.isEmpty() ? Set.of() : days.getLast().risks();
-    cluster.await(
-        patience.redundancy(),
-        () ->
-            cluster.placement().lacking().keySet().stream()
-                .allMatch(lack -> inherited.contains(lack) || known.has(day.first().kind(), lack)));
-    return settledPlacement().lacking();
+    Predicate<Check> isExcused =
+        lack -> inherited.contains(lack) || known.has(day.first().kind(), lack);
+    var latest = new AtomicReference<Placement>();
+    var isRegained =
+        cluster.await(
+            patience.redundancy(),
+            () -> {
+              latest.set(cluster.placement());
+              return latest.get().unconverged().isEmpty()
+                  && latest.get().lacking().keySet().stream().allMatch(isExcused);
+            });
+    // A second look could differ, and would fail the day before its time is up.
+    return (isRegained ? latest.get() : settledPlacement()).lacking();
   }
 
   /// The month so far.

@@ -172,6 +172,11 @@ final class NodeLifecycle implements AutoCloseable {
                 () ->
                     new IOException(
                         files.identity() + " is missing; " + files.record() + " is not"));
+    if (!identity.subject().nodeId().equals(record.getNodeId())) {
+      throw new IOException(
+          "%s has the certificate of node %s, but this is node %s"
+              .formatted(files.identity(), identity.subject().nodeId(), record.getNodeId()));
+    }
     var restored = newMember(record, identity);
     restored.restoreTunnel();
     if (record.getRaftId().isEmpty()) {

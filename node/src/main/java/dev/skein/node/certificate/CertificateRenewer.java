@@ -166,7 +166,7 @@ public final class CertificateRenewer implements AutoCloseable {
     // Not bridge: its request would cut the pause before the next attempt short.
     var _ = issueOwn();
     try {
-      var identity = CertificateEnrolment.renew(manager.get());
+      var identity = CertificateEnrolment.renew(manager.get(), tls.identity());
       synchronized (storing) {
         if (closed) {
           return false;

@@ -62,10 +62,20 @@ public final class CertificateEnrolment {
   /// Renews this node's certificate with a new key, for the role that the cluster now assigns.
   ///
   /// @param manager a channel to a manager, authenticated with the present certificate
-  /// @throws io.grpc.StatusRuntimeException if the manager is unreachable or refuses
-  public static NodeIdentity renew(Channel manager) {
-    return issue(
-        manager, CertificateRequest.newKeyPair(), IssueCertificateRequest.getDefaultInstance());
+  /// @throws io.grpc.StatusRuntimeException if the manager is unreachable, refuses, or answers with
+  ///   a certificate of another node
+  public static NodeIdentity renew(Channel manager, NodeIdentity present) {
+    var renewed =
+        issue(
+            manager, CertificateRequest.newKeyPair(), IssueCertificateRequest.getDefaultInstance());
+    var issuedFor = renewed.subject().nodeId();
+    // A leader before 0.9.0 takes a renewal that a demoted manager forwards for that manager's own.
+    if (!issuedFor.equals(present.subject().nodeId())) {
+      throw Status.UNAVAILABLE
+          .withDescription("the leader issued a certificate for another node, " + issuedFor)
+          .asRuntimeException();
+    }
+    return renewed;
   }
 
   /// Why a call to a manager failed, down to the root cause, such as an invalid certificate.

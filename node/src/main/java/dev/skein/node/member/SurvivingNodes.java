@@ -152,7 +152,7 @@ public final class SurvivingNodes {
   private static NodeIdentity renew(NodeIdentity present, String address) {
     var anew = "run \"skein swarm leave --force\", which stops its tasks, and join anew";
     try (var channels = channels(present)) {
-      return CertificateEnrolment.renew(channels.to(address));
+      return CertificateEnrolment.renew(channels.to(address), present);
     } catch (IllegalArgumentException e) {
       throw new ApiException(400, "invalid address \"" + address + "\": give HOST:PORT");
     } catch (StatusRuntimeException e) {

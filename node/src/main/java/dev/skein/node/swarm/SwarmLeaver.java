@@ -93,7 +93,8 @@ public record SwarmLeaver(
         && record.getManagersCount() > 1
         && !files.identityStore().isLocked()) {
       var identity = files.identityStore().load();
-      if (identity.isPresent()) {
+      // With another node's certificate, the call would remove that node.
+      if (identity.isPresent() && identity.get().subject().nodeId().equals(record.getNodeId())) {
         try (var leaving = members.apply(record, identity.get())) {
           leaving.group().leave();
         }

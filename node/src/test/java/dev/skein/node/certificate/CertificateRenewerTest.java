@@ -44,6 +44,7 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -66,6 +67,7 @@ final class CertificateRenewerTest {
   private final TestAuthority authority = new TestAuthority("c1", ISSUED);
   private final BlockingQueue<NodeIdentity> renewed = new LinkedBlockingQueue<>();
   private final ClusterStateMachine machine = new ClusterStateMachine();
+  private final BlockingQueue<String> wrongNode = new LinkedBlockingQueue<>();
   @TempDir private Path directory;
   private volatile boolean leaderKnown;
   private volatile Instant leadersTime = LATER;
@@ -108,7 +110,7 @@ final class CertificateRenewerTest {
   @Test
   void aCertificateFromTheFutureIsRenewedAtOnce() throws Exception {
     var worker =
-        authority.issue("w1", NodeRole.NODE_ROLE_WORKER, "c1", LATER.plus(Duration.ofDays(3650)));
+        authority.issue("m1", NodeRole.NODE_ROLE_WORKER, "c1", LATER.plus(Duration.ofDays(3650)));
     leaderKnown = true;
     var tls = new NodeTls(worker, () -> LATER);
     try (var renewer =
@@ -116,6 +118,20 @@ final class CertificateRenewerTest {
       renewer.start();
 
       assertThat(next().objection(LATER)).isNull();
+    }
+  }
+
+  @Test
+  void aCertificateOfAnotherNodeIsRejectedAndTheRenewalRepeated() throws Exception {
+    wrongNode.add("m2");
+    leaderKnown = true;
+    var tls = new NodeTls(authority.worker("m1"), () -> LATER);
+    try (var renewer =
+        renewer(tls, new IdentityStore(directory.resolve("i")), ClusterState.empty())) {
+      renewer.start();
+
+      assertThat(next().subject().nodeId()).isEqualTo("m1");
+      assertThat(wrongNode).isEmpty();
     }
   }
 
@@ -141,7 +157,7 @@ final class CertificateRenewerTest {
   @Test
   void aCertificateThatArrivesAfterTheNodeHasLeftIsNotWritten() throws Exception {
     var file = directory.resolve("identity.pem");
-    var expired = authority.issue("w1", NodeRole.NODE_ROLE_WORKER, "c1", ISSUED);
+    var expired = authority.issue("m1", NodeRole.NODE_ROLE_WORKER, "c1", ISSUED);
     var asking = new CompletableFuture<Thread>();
     var left = new CompletableFuture<Channel>();
     Supplier<Channel> late =
@@ -263,12 +279,13 @@ final class CertificateRenewerTest {
     }
   }
 
-  /// Renews whoever asks as the node `m1`.
+  /// Renews whoever asks as the next of `wrongNode`, or else as the node `m1`.
   private final class Leader extends CertificateAuthorityGrpc.CertificateAuthorityImplBase {
     @Override
     public void issueCertificate(
         IssueCertificateRequest request, StreamObserver<IssueCertificateResponse> observer) {
-      var subject = new NodeSubject("m1", NodeRole.NODE_ROLE_MANAGER, "c1");
+      var id = Objects.requireNonNullElse(wrongNode.poll(), "m1");
+      var subject = new NodeSubject(id, NodeRole.NODE_ROLE_MANAGER, "c1");
       observer.onNext(
           IssueCertificateResponse.newBuilder()
               .setCertificate(

@@ -121,7 +121,7 @@ final class FalseManagerTest {
     for (var member : List.of(AUTHORITY.manager("m2"), AUTHORITY.worker("w2"))) {
       var tls = new NodeTls(member, () -> NOW);
       try (var channels = new ManagerChannels(tls.channelCredentials())) {
-        assertThatThrownBy(() -> CertificateEnrolment.renew(channels.to(address)))
+        assertThatThrownBy(() -> CertificateEnrolment.renew(channels.to(address), member))
             .hasMessageContaining("UNAVAILABLE");
         var end = new CompletableFuture<String>();
         var session =

@@ -14,12 +14,14 @@ import dev.skein.manager.session.exec.ExecBroker;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.AuditQuery;
 import dev.skein.proto.v1.AuditTrailGrpc;
+import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.ExecGrpc;
 import dev.skein.proto.v1.ExecInput;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.ExecRelayGrpc;
 import dev.skein.proto.v1.ExecRun;
+import dev.skein.proto.v1.IssueCertificateRequest;
 import dev.skein.proto.v1.JoinRaftRequest;
 import dev.skein.proto.v1.MembershipGrpc;
 import dev.skein.proto.v1.Node;
@@ -66,6 +68,7 @@ class FormerMemberTest {
   private final NodeStreamRevoker streams = new NodeStreamRevoker(store, roster);
   private final CompletableFuture<String> invitation = new CompletableFuture<>();
   private final List<ManagedChannel> channels = new ArrayList<>();
+  private volatile Instant now = NOW;
   private Server server;
 
   private record Copy(
@@ -98,7 +101,7 @@ class FormerMemberTest {
             .addService(new AuditTrailGrpc.AuditTrailImplBase() {})
             .addService(new MembershipGrpc.MembershipImplBase() {})
             .intercept(streams)
-            .intercept(CallerInterceptor.forRemoteCalls(roster, () -> NOW))
+            .intercept(CallerInterceptor.forRemoteCalls(roster, () -> now))
             .build()
             .start();
   }
@@ -148,6 +151,34 @@ class FormerMemberTest {
       assertAuditRead(manager, UNLISTED);
       assertThatThrownBy(() -> Echo.call(forwarding)).hasMessageContaining(UNLISTED);
     }
+  }
+
+  @Test
+  void aForwardedRenewalNeverCountsAsTheForwardersOwn() {
+    add("w1", NodeRole.NODE_ROLE_WORKER);
+    var manager = channel(authority.manager("m2"));
+    assertRenewalOfW1(manager, "w1 asks");
+
+    for (var change : List.<Runnable>of(() -> demote("m2"), () -> remove("m2"))) {
+      change.run();
+      assertRenewalOfW1(manager, "ABORTED: node m2 can't forward");
+    }
+    // The connection of a promoted node may still have its former certificate.
+    assertRenewalOfW1(channel(authority.worker("m3")), "ABORTED: node m3 can't forward");
+
+    var expiring = channel(authority.manager("m3"));
+    now = NOW.plus(TestAuthority.EXPIRY).plusSeconds(1);
+    assertRenewalOfW1(expiring, "ABORTED: node m3 can't forward");
+  }
+
+  private static void assertRenewalOfW1(Channel forwarder, String outcome) {
+    var claim = CallerInterceptor.onBehalfOf(new Caller("w1", NodeRole.NODE_ROLE_WORKER));
+    var authority =
+        CertificateAuthorityGrpc.newBlockingV2Stub(forwarder)
+            .withInterceptors(MetadataUtils.newAttachHeadersInterceptor(claim));
+    assertThatThrownBy(
+            () -> authority.issueCertificate(IssueCertificateRequest.getDefaultInstance()))
+        .hasMessageContaining(outcome);
   }
 
   @Test

@@ -177,7 +177,9 @@ class NodeTlsTest {
     now = NOW.plus(TestAuthority.EXPIRY).plusSeconds(1);
 
     assertThatThrownBy(
-            () -> CertificateEnrolment.renew(channelTo(server, tls.channelCredentials())))
+            () ->
+                CertificateEnrolment.renew(
+                    channelTo(server, tls.channelCredentials()), tls.identity()))
         .hasMessageContaining("w1 asks, valid until " + NOW.plus(TestAuthority.EXPIRY));
   }
 

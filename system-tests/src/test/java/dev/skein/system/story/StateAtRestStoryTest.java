@@ -160,7 +160,7 @@ final class StateAtRestStoryTest {
     Path to(Path data) throws IOException;
   }
 
-  private static List<Damage> damages(TestNode foreign) {
+  private List<Damage> damages(TestNode foreign) {
     return List.of(
         new Damage(
             "a newer format",
@@ -174,6 +174,13 @@ final class StateAtRestStoryTest {
             data -> {
               var file = data.resolve("identity.pem");
               DataFiles.truncate(file, Files.size(file) / 2);
+              return file;
+            }),
+        new Damage(
+            "the identity of another node of this cluster",
+            data -> {
+              var file = data.resolve("identity.pem");
+              Files.write(file, Files.readAllBytes(worker.data().resolve("identity.pem")));
               return file;
             }),
         new Damage(

@@ -120,7 +120,11 @@ public final class CallerInterceptor implements ServerInterceptor {
     Principal vouchedFor;
     try {
       connected = identify(call);
-      certified = behind(connected, headers);
+      var claim = headers.get(ON_BEHALF_OF);
+      if (claim != null && !isValidManager(connected)) {
+        return refuseForwarder(call, connected);
+      }
+      certified = claim == null ? connected : claimed(claim);
       vouchedFor = headers.get(Principals.HEADER);
     } catch (IllegalArgumentException e) {
       return refuse(call, connected, Status.UNAUTHENTICATED.withDescription(e.getMessage()));
@@ -187,13 +191,14 @@ public final class CallerInterceptor implements ServerInterceptor {
   /// Whether a manager with a valid certificate makes this call for itself. Doesn't block.
   public boolean isFromManager(ServerCall<?, ?> call, Metadata headers) {
     try {
-      var caller = identify(call);
-      return !headers.containsKey(ON_BEHALF_OF)
-          && caller.outOfDate() == null
-          && present(caller).isManager();
+      return !headers.containsKey(ON_BEHALF_OF) && isValidManager(identify(call));
     } catch (IllegalArgumentException unidentified) {
       return false;
     }
+  }
+
+  private boolean isValidManager(Caller certified) {
+    return certified.outOfDate() == null && present(certified).isManager();
   }
 
   /// Only a manager may vouch for a user. One that names none asks for itself or runs an older
@@ -250,12 +255,8 @@ public final class CallerInterceptor implements ServerInterceptor {
         : certified;
   }
 
-  /// The caller that a manager forwards a call for; otherwise `caller` itself.
-  private Caller behind(Caller caller, Metadata headers) {
-    var claim = headers.get(ON_BEHALF_OF);
-    if (claim == null || caller.outOfDate() != null || !present(caller).isManager()) {
-      return caller;
-    }
+  /// The caller that a manager forwards a call for.
+  private static Caller claimed(String claim) {
     var parts = claim.split("/", -1);
     var role =
         parts.length == 2 || parts.length == 3
@@ -274,6 +275,22 @@ public final class CallerInterceptor implements ServerInterceptor {
       audit.refused(call, caller, status);
     }
     call.close(status, new Metadata());
+    return new ServerCall.Listener<>() {};
+  }
+
+  /// Ignoring the claim would give the original caller the forwarder's identity. That caller has
+  /// done nothing wrong and may try another manager, so the status is one that the forwarder passes
+  /// on without retrying.
+  private <ReqT> ServerCall.Listener<ReqT> refuseForwarder(
+      ServerCall<ReqT, ?> call, Caller forwarder) {
+    if (audit != null) {
+      audit.refused(call, forwarder, Status.PERMISSION_DENIED);
+    }
+    call.close(
+        Status.ABORTED.withDescription(
+            "node %s can't forward calls, because it is no longer a manager or has no valid certificate as one: try another manager"
+                .formatted(forwarder.nodeId())),
+        new Metadata());
     return new ServerCall.Listener<>() {};
   }
 

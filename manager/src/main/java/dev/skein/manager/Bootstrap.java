@@ -9,6 +9,7 @@ import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.RootCa;
 import dev.skein.proto.v1.TunnelPhase;
@@ -40,6 +41,35 @@ public final class Bootstrap {
       cluster.setTunnelPhase(TunnelPhase.TUNNEL_PHASE_ON);
     }
     return ChangeSets.of(now, ChangeSets.create(cluster.build()), ChangeSets.create(first));
+  }
+
+  /// The node that becomes the only manager. It keeps its settings, and what the cluster has
+  /// recorded about it, such as the replicas that have their data there.
+  ///
+  /// @param self the node as a new cluster would know it
+  /// @param availability unspecified keeps the node's
+  public static Node survivor(ClusterState state, Node self, NodeAvailability availability) {
+    var before = state.node(self.getId());
+    if (before == null) {
+      return self;
+    }
+    var node =
+        before.toBuilder()
+            .setDescription(self.getDescription())
+            .setStatus(self.getStatus())
+            .setManagerStatus(self.getManagerStatus())
+            .clearManagerProblem()
+            .setRole(self.getRole())
+            .setCertificateExpiresAt(self.getCertificateExpiresAt())
+            .clearCertificateRenewedFrom();
+    node.getSpecBuilder().setRole(NodeRole.NODE_ROLE_MANAGER);
+    if (availability != NodeAvailability.NODE_AVAILABILITY_UNSPECIFIED) {
+      node.getSpecBuilder().setAvailability(availability);
+    }
+    if (node.getSpec().getAvailability() != NodeAvailability.NODE_AVAILABILITY_DRAIN) {
+      node.clearDrainStartedAt().getSpecBuilder().clearMoveVolumes();
+    }
+    return node.build();
   }
 
   /// Makes `survivor` the only manager after the quorum was lost. All other managers become workers

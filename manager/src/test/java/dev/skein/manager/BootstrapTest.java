@@ -8,8 +8,10 @@ import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.RoutingConfig;
 import dev.skein.proto.v1.TunnelPhase;
+import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.InMemoryStore;
 import java.security.SecureRandom;
@@ -67,6 +69,31 @@ class BootstrapTest {
         Bootstrap.aloneAgain(store.state(), spec(FIRST, true, "10.0.0.1"), first, false, now));
     assertThat(ClusterTunnel.settings(store.state()).getEnabled()).isTrue();
     assertThat(ClusterTunnel.phase(store.state())).isEqualTo(TunnelPhase.TUNNEL_PHASE_ON);
+  }
+
+  @Test
+  void theSurvivorKeepsItsVolumeClaimsAndItsDrain() {
+    var claim = VolumeClaim.newBuilder().setService("db").setVolume("data").addSlots(1).build();
+    var before = Node.newBuilder().setId("m1").addVolumeClaims(claim);
+    before.getDrainStartedAtBuilder().setSeconds(7);
+    before.getSpecBuilder().setAvailability(NodeAvailability.NODE_AVAILABILITY_DRAIN);
+    before.getManagerStatusBuilder().setAddr("10.0.0.1:2377");
+    var store = new InMemoryStore();
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
+    store.commit(ChangeSets.of(Instant.EPOCH, ChangeSets.create(cluster.build())));
+    var state = store.commit(ChangeSets.of(Instant.EPOCH, ChangeSets.create(before.build())));
+    var self = Node.newBuilder().setId("m1");
+    self.getManagerStatusBuilder().setAddr("10.0.0.2:2377");
+
+    var kept =
+        Bootstrap.survivor(state, self.build(), NodeAvailability.NODE_AVAILABILITY_UNSPECIFIED);
+    var active = Bootstrap.survivor(state, self.build(), NodeAvailability.NODE_AVAILABILITY_ACTIVE);
+
+    assertThat(kept.getVolumeClaimsList()).containsExactly(claim);
+    assertThat(kept.getDrainStartedAt().getSeconds()).isEqualTo(7);
+    assertThat(kept.getManagerStatus().getAddr()).isEqualTo("10.0.0.2:2377");
+    assertThat(active.getVolumeClaimsList()).containsExactly(claim);
+    assertThat(active.hasDrainStartedAt()).isFalse();
   }
 
   @Test

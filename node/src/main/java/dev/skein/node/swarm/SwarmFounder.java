@@ -3,11 +3,9 @@ package dev.skein.node.swarm;
 import dev.skein.api.http.ApiException;
 import dev.skein.common.net.Cidr;
 import dev.skein.common.time.Times;
-import dev.skein.common.time.Wait;
 import dev.skein.host.net.HostRoutes;
 import dev.skein.host.net.Namespace;
 import dev.skein.manager.Bootstrap;
-import dev.skein.manager.ManagerNode;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.backup.RestoredState;
 import dev.skein.manager.member.ca.RootAuthority;
@@ -26,7 +24,6 @@ import dev.skein.node.member.LocalWorkers;
 import dev.skein.node.member.SurvivingNodes;
 import dev.skein.node.member.SwarmMember;
 import dev.skein.node.process.SystemClock;
-import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.ManagerStatus;
@@ -40,19 +37,17 @@ import dev.skein.proto.v1.NodeStatus;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.TunnelSettings;
 import dev.skein.state.ClusterBackup;
+import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
-import dev.skein.state.StoreException;
 import dev.skein.state.ratis.RaftDialer;
 import dev.skein.state.ratis.storage.OfflineRaftState;
 import dev.skein.state.seal.UnlockKey;
 import java.io.IOException;
 import java.security.SecureRandom;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
+import java.util.Optional;
 import java.util.function.BiFunction;
 
 /// `swarm init` and `restore`: makes this node the first manager of a new swarm, or the only one of
@@ -68,9 +63,6 @@ public record SwarmFounder(
   private static final String NOT_A_MANAGER =
       "This node was no swarm manager; only a manager that has the swarm's state can start a new"
           + " cluster from it.";
-
-  private static final int FIRST_LEADER_SECONDS = 20;
-  private static final long ELECTION_LOOK_MS = 20;
 
   /// Founds a swarm with this node as its first manager.
   ///
@@ -102,7 +94,10 @@ public record SwarmFounder(
         founded -> {
           founded.manager().startFirst();
           var node = self(record, identity, request.getAvailability());
-          commitFirst(founded, Bootstrap.create(cluster, root, node, now, random));
+          var first = Bootstrap.create(cluster, root, node, now, random);
+          FirstChange.commit(
+              storeOf(founded),
+              state -> state.cluster() == null ? Optional.of(first) : Optional.empty());
         });
   }
 
@@ -134,7 +129,7 @@ public record SwarmFounder(
         identity,
         restored -> {
           restored.manager().startFrom(state);
-          var _ = awaitLeader(restored);
+          var _ = FirstChange.awaitLeader(storeOf(restored));
         });
   }
 
@@ -238,42 +233,12 @@ public record SwarmFounder(
         .build();
   }
 
-  /// Commits a new cluster's first change. A pause of the machine can cost the manager its office
-  /// meanwhile; it is soon elected again.
-  private static void commitFirst(SwarmMember founded, ChangeSet first) throws Exception {
-    var giveUpAt = SystemClock.NANOS.getAsLong() + TimeUnit.SECONDS.toNanos(FIRST_LEADER_SECONDS);
-    while (true) {
-      var store = awaitLeader(founded).store();
-      if (store.state().cluster() != null) {
-        return; // An earlier attempt took effect after all.
-      }
-      try {
-        store.propose(first).get(FIRST_LEADER_SECONDS, TimeUnit.SECONDS);
-        return;
-      } catch (ExecutionException e) {
-        // A conflict, too, means that an earlier attempt took effect.
-        var hopeless =
-            !(e.getCause() instanceof StoreException)
-                || e.getCause() instanceof StoreException.TooLargeException;
-        if (hopeless || SystemClock.NANOS.getAsLong() - giveUpAt > 0) {
-          throw e;
-        }
-      }
-    }
-  }
-
-  private static ManagerNode awaitLeader(SwarmMember founded) throws Exception {
+  private static ClusterStore storeOf(SwarmMember founded) {
     var manager = founded.manager().running();
     if (manager == null) {
       throw new IllegalStateException("the manager was not started");
     }
-    // The read fails while no leader is elected.
-    Wait.upTo(Duration.ofSeconds(FIRST_LEADER_SECONDS))
-        .every(Duration.ofMillis(ELECTION_LOOK_MS))
-        .retry(
-            () -> manager.store().read().get(FIRST_LEADER_SECONDS, TimeUnit.SECONDS),
-            ExecutionException.class::isInstance);
-    return manager;
+    return manager.store();
   }
 
   /// A recovered cluster keeps its networks.
@@ -354,30 +319,15 @@ public record SwarmFounder(
       OfflineRaftState.forceNewCluster(
           files.raft(), alone.manager().raftMember(), files.readKeyring(random));
       alone.manager().startAgain();
-      var manager = awaitLeader(alone);
-      var state = manager.store().state();
-      var before = state.node(changed.getNodeId());
-      var survivor = self(changed, identity, request.getAvailability());
-      if (before != null) {
-        survivor =
-            survivor.toBuilder()
-                .setSpec(
-                    before.getSpec().toBuilder()
-                        .setRole(NodeRole.NODE_ROLE_MANAGER)
-                        .setAvailability(
-                            request.getAvailability()
-                                    == NodeAvailability.NODE_AVAILABILITY_UNSPECIFIED
-                                ? before.getSpec().getAvailability()
-                                : request.getAvailability()))
-                .setCreatedAt(before.getCreatedAt())
-                .build();
-      }
-      manager
-          .store()
-          .propose(
-              Bootstrap.aloneAgain(
-                  state, request.getSpec(), survivor, isDamaged, SystemClock.WALL.instant()))
-          .get(FIRST_LEADER_SECONDS, TimeUnit.SECONDS);
+      var self = self(changed, identity, request.getAvailability());
+      FirstChange.commit(
+          storeOf(alone),
+          state -> {
+            var survivor = Bootstrap.survivor(state, self, request.getAvailability());
+            var now = SystemClock.WALL.instant();
+            return Optional.of(
+                Bootstrap.aloneAgain(state, request.getSpec(), survivor, isDamaged, now));
+          });
       files.writeRecord(changed);
     } catch (Exception e) {
       alone.close();

@@ -117,10 +117,7 @@ public final class SlotFailures {
         avoided(task, now).stream()
             .filter(id -> !id.equals(task.getNodeId()))
             .forEach(nodeIds::add);
-      } else if (TaskStates.hasFailed(task)
-          && !task.getMovedFrom().isEmpty()
-          && !hasRunFor(task, STABLE, Times.instant(task.getUpdatedAt()))
-          && Times.instant(task.getUpdatedAt()).plus(MEMORY).isAfter(now)) {
+      } else if (FailedMoves.counts(state, task, now)) {
         nodeIds.add(task.getNodeId());
       }
     }
@@ -136,7 +133,7 @@ public final class SlotFailures {
         : record.getLast().getNodeId();
   }
 
-  private static boolean hasRunFor(Task task, Duration time, Instant until) {
+  static boolean hasRunFor(Task task, Duration time, Instant until) {
     return task.hasRunningSince()
         && !Times.instant(task.getRunningSince()).plus(time).isAfter(until);
   }

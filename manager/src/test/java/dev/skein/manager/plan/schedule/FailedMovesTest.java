@@ -1,0 +1,161 @@
+package dev.skein.manager.plan.schedule;
+
+import static dev.skein.manager.plan.World.replicated;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.plan.World;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.node.NodeConditions;
+import dev.skein.proto.v1.NodeAilment;
+import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeChecks;
+import dev.skein.proto.v1.NodePart;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ChangeSets;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/// The autopilot skips a node to which a move has failed, unless the replica then runs well there.
+class FailedMovesTest {
+  private static final Duration BUDGET = Duration.ofMinutes(2);
+
+  private final World world = new World();
+
+  @Test
+  void aReplicaThatRunsWellAfterOneCrashLetsFurtherReplicasFollow() {
+    crashTheMovedReplicaAndWait(Duration.ofSeconds(45));
+
+    world.availability("a", NodeAvailability.NODE_AVAILABILITY_PAUSE);
+    world.scale("web", 4).passWorking(Duration.ofSeconds(5));
+    world.availability("a", NodeAvailability.NODE_AVAILABILITY_ACTIVE).passWorking(BUDGET);
+
+    assertThat(nodes()).containsExactlyInAnyOrder("a", "a", "b", "b");
+  }
+
+  @Test
+  void theNodeIsUsedAfterALaterFaultIfTheReplicaRanWellUntilAnUpdate() {
+    crashTheMovedReplicaAndWait(Duration.ofSeconds(45));
+    world.newArgs("web", "new").passWorking(Duration.ofSeconds(20));
+
+    evacuateA();
+
+    assertThat(nodes()).containsExactlyInAnyOrder("a", "b");
+  }
+
+  @Test
+  void theNodeIsUsedAfterALaterFaultIfTheReplicaRanForFiveMinutes() {
+    crashTheMovedReplicaAndWait(Duration.ofMinutes(6));
+
+    evacuateA();
+
+    assertThat(nodes()).containsExactlyInAnyOrder("a", "b");
+  }
+
+  @Test
+  void theNodeIsUsedAfterADrainIfTheReplicaRanWell() {
+    crashTheMovedReplicaAndWait(Duration.ofSeconds(45));
+
+    drainA();
+
+    assertThat(nodes()).containsExactlyInAnyOrder("a", "b");
+  }
+
+  @Test
+  void aRunOfAFewSecondsProvesNothing() {
+    crashTheMovedReplicaAndWait(Duration.ofSeconds(10));
+
+    drainA();
+
+    assertThatAIsSkippedForAnHour();
+  }
+
+  @Test
+  void aReplicaThatMayHaveCausedTheFaultIsNotMovedBack() {
+    crashTheMovedReplicaAndWait(Duration.ofSeconds(45));
+
+    evacuateA();
+
+    assertThatAIsSkippedForAnHour();
+  }
+
+  @Test
+  void aReplicaThatMayHaveCrashedTheNodeIsNotMovedBack() {
+    crashTheMovedReplicaAndWait(Duration.ofSeconds(45));
+
+    var lost = world.on("web", "a");
+    world.nodeState("a", NodeState.NODE_STATE_DOWN).passWorking(Duration.ofMinutes(1));
+    world.nodeState("a", NodeState.NODE_STATE_READY).fail(world.task(lost.getId()));
+
+    assertThatAIsSkippedForAnHour();
+  }
+
+  @Test
+  void aMoveWhoseTaskNeverRanCounts() {
+    start();
+    world.pass(Duration.ofMinutes(1));
+
+    world.report(world.on("web", "a"), TaskState.TASK_STATE_REJECTED, "no bind source");
+
+    assertThatAIsSkippedForAnHour();
+  }
+
+  /// Both replicas run on b when a joins.
+  private void start() {
+    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
+    var cluster = world.state().clusterOrEmpty().toBuilder();
+    cluster.getSpecBuilder().getOrchestrationBuilder().setAutopilot(true);
+    world.change(ChangeSets.update(cluster.build()));
+    join("b");
+    world.create(replicated("web", 2)).passWorking(Duration.ofMinutes(1));
+    join("a");
+  }
+
+  private void join(String name) {
+    world.node(
+        name,
+        node ->
+            node.setDescription(
+                node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM)));
+  }
+
+  private void crashTheMovedReplicaAndWait(Duration time) {
+    start();
+    world.passWorking(Duration.ofMinutes(1));
+    var moved = world.on("web", "a");
+    assertThat(moved.getMovedFrom()).isNotEmpty();
+    world.fail(moved).passWorking(time);
+    assertThat(nodes()).containsExactlyInAnyOrder("a", "b");
+  }
+
+  private void drainA() {
+    world.drain("a").passWorking(Duration.ofSeconds(10));
+    assertThat(nodes()).containsOnly("b");
+    world.availability("a", NodeAvailability.NODE_AVAILABILITY_ACTIVE).passWorking(BUDGET);
+  }
+
+  private void evacuateA() {
+    var hang = NodeConditions.of(NodePart.NODE_PART_DISK, NodeAilment.NODE_AILMENT_HANGS, "hangs");
+    report(NodeChecks.newBuilder().addConditions(hang)).passWorking(Duration.ofSeconds(20));
+    assertThat(nodes()).containsOnly("b");
+    report(NodeChecks.newBuilder()).passWorking(BUDGET);
+  }
+
+  private World report(NodeChecks.Builder checks) {
+    return world.node(
+        "a", node -> node.setDescription(node.getDescriptionBuilder().setChecks(checks)));
+  }
+
+  private void assertThatAIsSkippedForAnHour() {
+    world.passWorking(Duration.ofMinutes(50));
+    assertThat(nodes()).containsOnly("b");
+    world.passWorking(Duration.ofMinutes(11));
+    assertThat(nodes()).containsExactlyInAnyOrder("a", "b");
+  }
+
+  private List<String> nodes() {
+    return world.running("web").stream().map(Task::getNodeId).toList();
+  }
+}

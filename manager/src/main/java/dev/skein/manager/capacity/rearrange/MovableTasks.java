@@ -4,6 +4,7 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.NamespaceAffinity;
 import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.DisruptionBudget;
+import dev.skein.manager.service.state.FailedMoves;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotData;
@@ -139,7 +140,8 @@ public final class MovableTasks {
     var successor = tasks.create(service, Slot.of(task), task.getSpecVersion(), desired, now);
     return SlotData.passOn(state, service, task, TaskFactory.withRestartsOf(task, successor))
         .setNodeId(toNodeId)
-        .setMovedFrom(task.getId());
+        .setMovedFrom(task.getId())
+        .setFailedMoves(FailedMoves.before(state, service.getId(), toNodeId, now));
   }
 
   /// The nodes that are ready, active and not sick.

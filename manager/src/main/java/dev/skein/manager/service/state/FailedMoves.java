@@ -5,40 +5,46 @@ import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
-import java.util.List;
 
-/// Decides whether a move has failed, so that automatic moves skip its node. Pure.
+/// Counts a service's failed moves to a node, so that automatic moves don't repeat them without
+/// end. Pure.
 ///
-/// Only the slot's newer tasks can show that a failure was a coincidence: the history is pruned
-/// oldest first, so they outlast the failed task.
-final class FailedMoves {
+/// A moved task that fails soon may have crashed its node, or may have been hit by an unrelated
+/// fault. Only repetition tells these apart. Each moved task carries the count of the moves before
+/// it, because the task history may be pruned.
+public final class FailedMoves {
+  /// After this many failed moves, automatic moves skip the node.
+  static final int MAX = 3;
+
   private FailedMoves() {}
 
-  /// Whether the task was moved to its node and soon failed, and its replica has not run well there
-  /// since.
-  static boolean counts(ClusterState state, Task task, Instant now) {
-    var ended = Times.instant(task.getUpdatedAt());
-    if (!TaskStates.hasFailed(task)
-        || task.getMovedFrom().isEmpty()
-        || SlotFailures.hasRunFor(task, SlotFailures.STABLE, ended)
-        || !ended.plus(SlotFailures.MEMORY).isAfter(now)) {
-      return false;
+  /// Returns the count for a task that is moved to the node now.
+  public static int before(ClusterState state, String serviceId, String nodeId, Instant now) {
+    if (!HeldCapacity.isStored(state)) {
+      return 0;
     }
-    var slot = SlotHistory.of(state, Slot.of(task)).tasks();
-    return slot.subList(slot.indexOf(task) + 1, slot.size()).stream()
-        .noneMatch(
-            later -> later.getNodeId().equals(task.getNodeId()) && hasRunWell(later, slot, now));
+    return state.tasksOfService(serviceId).stream()
+        .filter(task -> task.getNodeId().equals(nodeId) && isFailedMove(task, now))
+        .mapToInt(task -> task.getFailedMoves() + 1)
+        .max()
+        .orElse(0);
   }
 
-  /// A task that was moved away may have caused a fault of its node, so it needs as long a run as
-  /// one that has failed.
-  private static boolean hasRunWell(Task task, List<Task> slot, Instant now) {
-    var isSuspect =
-        TaskStates.hasFailed(task)
-            || slot.stream().anyMatch(other -> other.getMovedFrom().equals(task.getId()));
-    return SlotFailures.hasRunFor(
-        task,
-        isSuspect ? SlotFailures.STABLE : SlotFailures.UNPROVEN,
-        TaskStates.isLive(task) ? now : Times.instant(task.getUpdatedAt()));
+  /// Whether the task's failure makes automatic moves skip its node. One failure is enough if the
+  /// task never ran, or if the cluster can't store the count yet.
+  static boolean barsNode(ClusterState state, Task task, Instant now) {
+    return isFailedMove(task, now)
+        && (task.getFailedMoves() + 1 >= MAX
+            || !task.hasRunningSince()
+            || !HeldCapacity.isStored(state));
+  }
+
+  /// Whether the task was moved to its node, and recently failed soon after.
+  private static boolean isFailedMove(Task task, Instant now) {
+    var ended = Times.instant(task.getUpdatedAt());
+    return TaskStates.hasFailed(task)
+        && !task.getMovedFrom().isEmpty()
+        && !SlotFailures.hasRunFor(task, SlotFailures.STABLE, ended)
+        && ended.plus(SlotFailures.MEMORY).isAfter(now);
   }
 }

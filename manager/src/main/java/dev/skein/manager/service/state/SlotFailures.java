@@ -109,7 +109,7 @@ public final class SlotFailures {
         .toList();
   }
 
-  /// Returns the ids of the nodes that a slot of the service avoids, or to which a move has failed.
+  /// Returns the ids of the nodes that a slot of the service avoids, or that [FailedMoves] bars.
   public static Set<String> nodesOf(ClusterState state, String serviceId, Instant now) {
     var nodeIds = new HashSet<String>();
     for (var task : state.tasksOfService(serviceId)) {
@@ -117,7 +117,7 @@ public final class SlotFailures {
         avoided(task, now).stream()
             .filter(id -> !id.equals(task.getNodeId()))
             .forEach(nodeIds::add);
-      } else if (FailedMoves.counts(state, task, now)) {
+      } else if (FailedMoves.barsNode(state, task, now)) {
         nodeIds.add(task.getNodeId());
       }
     }

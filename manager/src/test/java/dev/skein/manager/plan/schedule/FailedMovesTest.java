@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.manager.plan.World;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeConditions;
+import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NodeAilment;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeChecks;
@@ -18,11 +20,12 @@ import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/// The autopilot skips a node to which a move has failed, unless the replica then runs well there.
+/// The autopilot skips a node after three failed moves to it, or after one whose task never ran.
 class FailedMovesTest {
   private static final Duration BUDGET = Duration.ofMinutes(2);
 
   private final World world = new World();
+  private int level = FeatureLevels.PROGRAM;
 
   @Test
   void aReplicaThatRunsWellAfterOneCrashLetsFurtherReplicasFollow() {
@@ -36,9 +39,8 @@ class FailedMovesTest {
   }
 
   @Test
-  void theNodeIsUsedAfterALaterFaultIfTheReplicaRanWellUntilAnUpdate() {
+  void theNodeIsUsedAfterOneCrashAndAFault() {
     crashTheMovedReplicaAndWait(Duration.ofSeconds(45));
-    world.newArgs("web", "new").passWorking(Duration.ofSeconds(20));
 
     evacuateA();
 
@@ -46,50 +48,89 @@ class FailedMovesTest {
   }
 
   @Test
-  void theNodeIsUsedAfterALaterFaultIfTheReplicaRanForFiveMinutes() {
-    crashTheMovedReplicaAndWait(Duration.ofMinutes(6));
-
-    evacuateA();
-
-    assertThat(nodes()).containsExactlyInAnyOrder("a", "b");
-  }
-
-  @Test
-  void theNodeIsUsedAfterADrainIfTheReplicaRanWell() {
-    crashTheMovedReplicaAndWait(Duration.ofSeconds(45));
-
-    drainA();
-
-    assertThat(nodes()).containsExactlyInAnyOrder("a", "b");
-  }
-
-  @Test
-  void aRunOfAFewSecondsProvesNothing() {
+  void theNodeIsUsedAfterOneCrashAndADrain() {
     crashTheMovedReplicaAndWait(Duration.ofSeconds(10));
 
     drainA();
 
+    assertThat(nodes()).containsExactlyInAnyOrder("a", "b");
+  }
+
+  @Test
+  void theNodeIsUsedAfterTwoRebootsThatEachFollowAMove() {
+    start();
+    world.passWorking(Duration.ofMinutes(1));
+
+    rebootA();
+    rebootA();
+
+    assertThat(nodes()).containsExactlyInAnyOrder("a", "b");
+  }
+
+  @Test
+  void aReplicaThatCrashesTheNodeIsMovedThereThreeTimes() {
+    start();
+    world.passWorking(Duration.ofMinutes(1));
+
+    for (var i = 0; i < 3; i++) {
+      rebootA();
+      world.changeLeader();
+    }
+
     assertThatAIsSkippedForAnHour();
   }
 
   @Test
-  void aReplicaThatMayHaveCausedTheFaultIsNotMovedBack() {
-    crashTheMovedReplicaAndWait(Duration.ofSeconds(45));
+  void aReplicaThatCausesTheFaultIsMovedThereThreeTimes() {
+    start();
+    world.passWorking(Duration.ofMinutes(1));
 
-    evacuateA();
+    for (var i = 0; i < 3; i++) {
+      world.fail(world.on("web", "a")).passWorking(Duration.ofSeconds(45));
+      evacuateA();
+    }
 
     assertThatAIsSkippedForAnHour();
   }
 
   @Test
-  void aReplicaThatMayHaveCrashedTheNodeIsNotMovedBack() {
-    crashTheMovedReplicaAndWait(Duration.ofSeconds(45));
+  void theCountOutlastsTheHistory() {
+    start();
+    world.passWorking(Duration.ofMinutes(1));
+    rebootA();
+    rebootA();
+    var cluster = world.state().clusterOrEmpty().toBuilder();
+    cluster.getSpecBuilder().getOrchestrationBuilder().setTaskHistoryRetentionLimit(2);
+    world.change(ChangeSets.update(cluster.build()));
 
-    var lost = world.on("web", "a");
-    world.nodeState("a", NodeState.NODE_STATE_DOWN).passWorking(Duration.ofMinutes(1));
-    world.nodeState("a", NodeState.NODE_STATE_READY).fail(world.task(lost.getId()));
+    rebootA();
 
+    assertThat(world.state().tasks().values()).filteredOn(TaskStates::hasFailed).hasSizeLessThan(3);
     assertThatAIsSkippedForAnHour();
+  }
+
+  @Test
+  void replicasThatFailTogetherCountOnce() {
+    start();
+    world.availability("a", NodeAvailability.NODE_AVAILABILITY_PAUSE);
+    world.scale("web", 8).passWorking(Duration.ofSeconds(5));
+    world.availability("a", NodeAvailability.NODE_AVAILABILITY_ACTIVE).passWorking(BUDGET);
+
+    rebootA();
+
+    assertThat(nodes()).filteredOn("a"::equals).hasSize(4);
+  }
+
+  @Test
+  void aMoveThatHasLastedFiveMinutesDoesNotCount() {
+    start();
+
+    for (var i = 0; i < 4; i++) {
+      world.passWorking(Duration.ofMinutes(6));
+      rebootA();
+    }
+
+    assertThat(nodes()).containsExactlyInAnyOrder("a", "b");
   }
 
   @Test
@@ -102,9 +143,20 @@ class FailedMovesTest {
     assertThatAIsSkippedForAnHour();
   }
 
+  @Test
+  void oneFailedMoveIsEnoughWhileAnOlderManagerCannotStoreTheCount() {
+    level = Feature.FEATURE_MEANINGS_VALUE;
+    start();
+    world.passWorking(Duration.ofMinutes(1));
+
+    rebootA();
+
+    assertThatAIsSkippedForAnHour();
+  }
+
   /// Both replicas run on b when a joins.
   private void start() {
-    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
+    world.cluster(5).featureLevel(level);
     var cluster = world.state().clusterOrEmpty().toBuilder();
     cluster.getSpecBuilder().getOrchestrationBuilder().setAutopilot(true);
     world.change(ChangeSets.update(cluster.build()));
@@ -115,10 +167,7 @@ class FailedMovesTest {
 
   private void join(String name) {
     world.node(
-        name,
-        node ->
-            node.setDescription(
-                node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM)));
+        name, node -> node.setDescription(node.getDescriptionBuilder().setFeatureLevel(level)));
   }
 
   private void crashTheMovedReplicaAndWait(Duration time) {
@@ -128,6 +177,15 @@ class FailedMovesTest {
     assertThat(moved.getMovedFrom()).isNotEmpty();
     world.fail(moved).passWorking(time);
     assertThat(nodes()).containsExactlyInAnyOrder("a", "b");
+  }
+
+  private void rebootA() {
+    var lost = world.running("web").stream().filter(it -> it.getNodeId().equals("a")).toList();
+    assertThat(lost).isNotEmpty();
+    world.nodeState("a", NodeState.NODE_STATE_DOWN).passWorking(Duration.ofMinutes(1));
+    world.nodeState("a", NodeState.NODE_STATE_READY);
+    lost.forEach(task -> world.fail(world.task(task.getId())));
+    world.passWorking(BUDGET);
   }
 
   private void drainA() {

@@ -28,6 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class RepeatedFailuresTest {
   private final World world = new World();
   private final List<String> failedOn = new ArrayList<>();
+  private int failedMoves;
 
   private void cluster(long history, String... nodes) {
     world.cluster(history).featureLevel(FeatureLevels.PROGRAM);
@@ -49,6 +50,7 @@ class RepeatedFailuresTest {
       for (var task : world.running("web")) {
         if (fails.test(task.getNodeId())) {
           failedOn.add(task.getNodeId());
+          failedMoves += task.getMovedFrom().isEmpty() ? 0 : 1;
           world.fail(task);
         }
       }
@@ -180,16 +182,15 @@ class RepeatedFailuresTest {
   }
 
   @Test
-  void aServiceThatCausesTheFaultIsMovedBackOnlyOnce() {
+  void aServiceThatCausesTheFaultIsMovedBackOnlyThreeTimes() {
     failOnAWithTheAutopilotOn();
-    failedOn.clear();
 
-    for (var i = 0; i < 5; i++) {
+    for (var i = 0; i < 20; i++) {
       haveCondition("a", NodePart.NODE_PART_DISK, NodeAilment.NODE_AILMENT_FULL);
       run(90, "a"::equals);
     }
 
-    assertThat(failedOn).hasSize(2);
+    assertThat(failedMoves).isEqualTo(3);
   }
 
   @Test

@@ -85,7 +85,7 @@ final class MonthCluster {
     skein("secret create restic ?", stack.password().toString());
     skein("volume repository add shared ? --password-secret restic", stack.repository().toString());
     deploy();
-    require("the stack has all its redundancy", () -> placement().lacking().isEmpty());
+    require("the stack has all its redundancy", () -> placement().lacking(Set.of()).isEmpty());
   }
 
   TestLab lab() {

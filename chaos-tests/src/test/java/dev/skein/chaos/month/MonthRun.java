@@ -45,6 +45,7 @@ final class MonthRun implements AutoCloseable {
   private final long epochNanos = System.nanoTime();
   private final List<DayRecord> days = new ArrayList<>();
   private final List<Usage> usages = new ArrayList<>();
+  private final CrashLoops crashLoops = new CrashLoops();
   private final long beginNanos;
   private long midnightNanos;
 
@@ -72,6 +73,7 @@ final class MonthRun implements AutoCloseable {
     var before = settledPlacement();
     var leader = cluster.lab().leader(MonthCluster.SOON).name();
     var victim = Victim.of(day.first(), before, leader);
+    crashLoops.begin(day, victim, before, millis(System.nanoTime()));
     cluster.lab().note("%s leads; %s".formatted(leader, before));
     return live(day, victim, before.owner(), () -> script.play(day, victim, before));
   }
@@ -140,10 +142,10 @@ final class MonthRun implements AutoCloseable {
             () -> {
               latest.set(cluster.placement());
               return latest.get().unconverged().isEmpty()
-                  && latest.get().lacking().keySet().stream().allMatch(isExcused);
+                  && latest.get().lacking(crashLoops.nodes()).keySet().stream().allMatch(isExcused);
             });
     // A second look could differ, and would fail the day before its time is up.
-    return (isRegained ? latest.get() : settledPlacement()).lacking();
+    return (isRegained ? latest.get() : settledPlacement()).lacking(crashLoops.nodes());
   }
 
   /// The month so far.

@@ -41,7 +41,7 @@ public record Placement(
   /// Three intervals of the standby.
   private static final Duration STANDBY_AGE_MAX = Duration.ofSeconds(15);
 
-  public record Replica(Check service, String node, String task) {}
+  public record Replica(Check service, int slot, String node, String task) {}
 
   static Placement of(Lab lab) throws IOException {
     var names = new HashMap<String, String>();
@@ -68,6 +68,7 @@ public record Placement(
               task ->
                   new Replica(
                       service,
+                      (int) Json.number(task, "Slot", 0),
                       names.getOrDefault(Json.text(task, "NodeID"), ""),
                       Json.text(task, "ID")))
           .sorted((one, other) -> one.node().compareTo(other.node()))
@@ -121,10 +122,16 @@ public record Placement(
   }
 
   /// The redundancy that is missing, with a description.
-  public Map<Check, String> lacking() {
+  ///
+  /// @param avoided the nodes that need no web replica, from [CrashLoops]
+  public Map<Check, String> lacking(Set<String> avoided) {
     var lacking = new EnumMap<Check, String>(Check.class);
     var web = nodes(Check.WEB);
-    var usable = ready.stream().filter(node -> !WITHOUT_WEB.contains(node)).toList();
+    var usable =
+        ready.stream()
+            .filter(node -> !WITHOUT_WEB.contains(node))
+            .filter(node -> web.contains(node) || !avoided.contains(node))
+            .toList();
     if (Set.copyOf(web).size() < Math.min(web.size(), usable.size())) {
       lacking.put(Check.SPREAD, "the web service runs on %s of %s".formatted(web, usable));
     }

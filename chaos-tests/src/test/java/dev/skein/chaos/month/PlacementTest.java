@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class PlacementTest {
@@ -17,9 +18,11 @@ class PlacementTest {
   private static Placement placement(
       List<String> ready, int managers, Optional<String> standby, String... web) {
     var replicas = new ArrayList<Replica>();
-    List.of(web).forEach(node -> replicas.add(new Replica(Check.WEB, node, "web-" + node)));
-    replicas.add(new Replica(Check.SLOW, "m3", "slow"));
-    replicas.add(new Replica(Check.DATABASE, "w1", "database"));
+    List.of(web)
+        .forEach(
+            node -> replicas.add(new Replica(Check.WEB, replicas.size() + 1, node, "web-" + node)));
+    replicas.add(new Replica(Check.SLOW, 1, "m3", "slow"));
+    replicas.add(new Replica(Check.DATABASE, 1, "w1", "database"));
     var desired = Map.of(Check.WEB, 3L, Check.SLOW, 1L, Check.DATABASE, 1L);
     return new Placement(ready, managers, replicas, desired, "w1", standby);
   }
@@ -28,17 +31,29 @@ class PlacementTest {
   void replicasLackTheirSpreadOnlyBesideAnEmptyNodeThatMayRunThem() {
     var standby = Optional.of("m1");
 
-    assertThat(placement(NODES, 3, standby, "m3", "w1", "w2").lacking()).isEmpty();
-    assertThat(placement(NODES, 3, standby, "m3", "w1", "w1").lacking())
+    assertThat(placement(NODES, 3, standby, "m3", "w1", "w2").lacking(Set.of())).isEmpty();
+    assertThat(placement(NODES, 3, standby, "m3", "w1", "w1").lacking(Set.of()))
         .containsOnlyKeys(Check.SPREAD);
-    assertThat(placement(NODES.subList(0, 4), 3, standby, "m3", "w1", "w1").lacking()).isEmpty();
+    assertThat(placement(NODES.subList(0, 4), 3, standby, "m3", "w1", "w1").lacking(Set.of()))
+        .isEmpty();
+  }
+
+  @Test
+  void anAvoidedNodeExcusesOnlyItself() {
+    var standby = Optional.of("m1");
+
+    assertThat(placement(NODES, 3, standby, "m3", "w1", "w1").lacking(Set.of("w2"))).isEmpty();
+    assertThat(placement(NODES, 3, standby, "m3", "w1", "w1").lacking(Set.of("m3")))
+        .containsOnlyKeys(Check.SPREAD);
+    assertThat(placement(NODES, 3, standby, "w1", "w1", "w1").lacking(Set.of("w2")))
+        .containsOnlyKeys(Check.SPREAD);
   }
 
   @Test
   void aMissingManagerStandbyOrReplicaIsNoticed() {
     var placement = placement(NODES, 2, Optional.empty(), "m3", "w1");
 
-    assertThat(placement.lacking()).containsOnlyKeys(Check.MANAGERS, Check.STANDBY);
+    assertThat(placement.lacking(Set.of())).containsOnlyKeys(Check.MANAGERS, Check.STANDBY);
     assertThat(placement.unconverged()).containsExactly(Check.WEB);
   }
 

@@ -55,7 +55,7 @@ final class MonthShop {
       desired.put(check, service == null ? 1 : Defaults.replicas(service.getSpec()));
       for (var task : service == null ? List.<Task>of() : state.tasksOfService(service.getId())) {
         if (TaskStates.wantsToRun(task) && TaskStates.isRunning(task)) {
-          replicas.add(new Replica(check, task.getNodeId(), task.getId()));
+          replicas.add(new Replica(check, task.getSlot(), task.getNodeId(), task.getId()));
           owner = check == Check.DATABASE ? task.getNodeId() : owner;
         }
       }

@@ -2,6 +2,7 @@ package dev.skein.system.sim;
 
 import dev.skein.chaos.month.Budgets;
 import dev.skein.chaos.month.Check;
+import dev.skein.chaos.month.CrashLoops;
 import dev.skein.chaos.month.DayRecord;
 import dev.skein.chaos.month.Finding;
 import dev.skein.chaos.month.KnownFailures;
@@ -69,6 +70,7 @@ final class SimulatedMonth {
   private final MonthWatch watch;
   private final MonthClock clock;
   private final MonthOperator operator;
+  private final CrashLoops crashLoops = new CrashLoops();
   private final List<DayRecord> days = new ArrayList<>();
 
   /// @param known redundancy whose loss is a known failure is not waited for
@@ -125,6 +127,7 @@ final class SimulatedMonth {
     var beginMs = nowMs();
     var before = MonthShop.placement(cluster);
     var victim = Victim.of(day.first(), before, quorum.leading().id());
+    crashLoops.begin(day, victim, before, beginMs);
     var budget = Duration.ofSeconds(Collections.max(budgets.of(day).seconds().values()));
     var troubles = new EnumMap<Check, String>(Check.class);
     watch.beginDay();
@@ -160,11 +163,11 @@ final class SimulatedMonth {
     Set<Check> inherited = days.isEmpty() ? Set.of() : days.getLast().lacking().keySet();
     BooleanSupplier isRedundant =
         () ->
-            MonthShop.placement(cluster).lacking().keySet().stream()
+            MonthShop.placement(cluster).lacking(crashLoops.nodes()).keySet().stream()
                 .allMatch(it -> inherited.contains(it) || known.has(day.first().kind(), it));
     var _ = clock.await(FLAPPING_MAX, () -> !doesANodeFlap() || isRedundant.getAsBoolean());
     var _ = clock.await(REDUNDANCY_MAX, isRedundant);
-    return MonthShop.placement(cluster).lacking();
+    return MonthShop.placement(cluster).lacking(crashLoops.nodes());
   }
 
   private boolean doesANodeFlap() {

@@ -162,6 +162,7 @@ class PartListTest {
             "fresh-package-12",
             "fresh-package-13",
             "known-bugs",
+            "simulated-months",
             "simulated-months-0",
             "simulated-months-500",
             "simulated-months-1000",

@@ -9,6 +9,7 @@ import dev.skein.state.SnapshotCodec;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Command;
+import dev.skein.worker.sandbox.Layers;
 import dev.skein.worker.sandbox.Sandbox;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -26,6 +27,7 @@ public final class Recorder {
   /// `record WORK` notes what the swarm in that directory answers and stores, and kills it. `clean
   /// WORK` removes what the swarm has left on the machine, and `purge DATA` does that for one node.
   /// `sandbox WORK` starts a containerd for each node, and writes the variables that lead to it.
+  /// It also starts a registry, and writes the name of an image there to `small-image`.
   public static void main(String[] arguments) throws Exception {
     var work = Path.of(arguments[1]);
     if (arguments[0].equals("purge")) {
@@ -38,6 +40,7 @@ public final class Recorder {
         var variables = sandbox.add(node, List.of()).entrySet().stream().map(Object::toString);
         write(work.resolve(node + "/environment"), variables.toList());
       }
+      pushSmallImage(sandbox, work);
       return;
     }
     var manager = new DevNode("m1", "", work.resolve("m1"));
@@ -52,6 +55,14 @@ public final class Recorder {
       TaskLeftovers.remove(node.data());
     }
     Sandbox.remove(work.resolve("sandbox"));
+  }
+
+  /// Its layer goes into the archive twice, for which busybox is too large.
+  private static void pushSmallImage(Sandbox sandbox, Path work) throws IOException {
+    var files = Files.createDirectory(work.resolve("small"));
+    Files.writeString(files.resolve("greeting"), "from the registry\n");
+    var image = sandbox.registry().push("small", "1", Map.of(), List.of(Layers.pack(files)));
+    Files.writeString(work.resolve("small-image"), image);
   }
 
   private static void record(DevNode manager, Path work) throws Exception {

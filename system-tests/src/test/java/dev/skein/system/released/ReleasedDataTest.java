@@ -28,8 +28,7 @@ final class ReleasedDataTest {
           Kinds.NODE,
           Kinds.TASK,
           Kinds.PROBLEM_RECORD,
-          Kinds.OWNERSHIP,
-          Kinds.REGISTRY_COPY);
+          Kinds.OWNERSHIP);
 
   @ParameterizedTest
   @MethodSource("dev.skein.system.released.Release#all")

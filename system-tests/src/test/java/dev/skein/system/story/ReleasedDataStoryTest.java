@@ -63,7 +63,7 @@ final class ReleasedDataStoryTest {
           | service/(container|everywhere) \\. (Version|UpdatedAt|UpdateStatus) # Updates go on.
           | cluster/\\w+ \\. (DataPathPort|SubnetSize) \\W+ 0$ # Unset before there were networks.
           | task/(web|reader|everywhere)/\\w+ \\. (Status|DesiredState)
-          | task/(pending|container)/\\w+ \\. Status\\.(Timestamp|Err)
+          | task/(pending|container|member|only)/\\w+ \\. Status\\.(Timestamp|Err)
           | volume/\\w+ \\. Mountpoint
           """,
           Pattern.COMMENTS);

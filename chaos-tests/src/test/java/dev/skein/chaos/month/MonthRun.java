@@ -63,9 +63,18 @@ final class MonthRun implements AutoCloseable {
       clients.close();
       throw new IOException("the stack does not answer: " + clients.trouble(epochNanos));
     }
+    // The first sync, the first backup and the first requests together saturate two cores.
+    if (!cluster.await(MonthCluster.SOON, this::hasNewBackup)) {
+      clients.close();
+      throw new IOException("the database has had no backup since its clients started");
+    }
     usages.addAll(cluster.usages(0));
     beginNanos = System.nanoTime();
     midnightNanos = beginNanos;
+  }
+
+  private boolean hasNewBackup() throws IOException {
+    return Times.instant(Placement.volume(cluster.lab()).getLastBackup()).toEpochMilli() > epochMs;
   }
 
   /// Plays a day of a plan.

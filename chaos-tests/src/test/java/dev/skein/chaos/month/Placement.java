@@ -89,7 +89,7 @@ public record Placement(
         && Json.text(task, "Status.State").equals("running");
   }
 
-  private static ClusterVolume volume(Lab lab) throws IOException {
+  static ClusterVolume volume(Lab lab) throws IOException {
     var none = ClusterVolumeList.getDefaultInstance();
     return lab.ask(client -> client.get("/skein/v1/volumes", none)).getVolumesList().stream()
         .filter(it -> it.getName().equals(MonthStack.VOLUME) && it.getReplicasCount() > 0)

@@ -1,7 +1,9 @@
 package dev.skein.manager.service.state;
 
 import dev.skein.common.time.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
@@ -20,7 +22,7 @@ public final class FailedMoves {
 
   /// Returns the count for a task that is moved to the node now.
   public static int before(ClusterState state, String serviceId, String nodeId, Instant now) {
-    if (!HeldCapacity.isStored(state)) {
+    if (!isStored(state)) {
       return 0;
     }
     return state.tasksOfService(serviceId).stream()
@@ -34,9 +36,11 @@ public final class FailedMoves {
   /// task never ran, or if the cluster can't store the count yet.
   static boolean barsNode(ClusterState state, Task task, Instant now) {
     return isFailedMove(task, now)
-        && (task.getFailedMoves() + 1 >= MAX
-            || !task.hasRunningSince()
-            || !HeldCapacity.isStored(state));
+        && (task.getFailedMoves() + 1 >= MAX || !task.hasRunningSince() || !isStored(state));
+  }
+
+  private static boolean isStored(ClusterState state) {
+    return FeatureLevels.level(state.cluster()) >= Feature.FEATURE_FAILED_MOVES_VALUE;
   }
 
   /// Whether the task was moved to its node, and recently failed soon after.

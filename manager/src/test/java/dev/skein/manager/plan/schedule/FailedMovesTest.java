@@ -145,7 +145,7 @@ class FailedMovesTest {
 
   @Test
   void oneFailedMoveIsEnoughWhileAnOlderManagerCannotStoreTheCount() {
-    level = Feature.FEATURE_MEANINGS_VALUE;
+    level = Feature.FEATURE_FAILED_MOVES_VALUE - 1;
     start();
     world.passWorking(Duration.ofMinutes(1));
 

@@ -7,6 +7,7 @@ import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
+import java.util.function.BinaryOperator;
 
 /// Counts a service's failed moves to a node, so that automatic moves don't repeat them without
 /// end. Pure.
@@ -26,7 +27,7 @@ public final class FailedMoves {
       return 0;
     }
     return state.tasksOfService(serviceId).stream()
-        .filter(task -> task.getNodeId().equals(nodeId) && isFailedMove(task, now))
+        .filter(task -> task.getNodeId().equals(nodeId) && isFailedMove(state, task, now))
         .mapToInt(task -> task.getFailedMoves() + 1)
         .max()
         .orElse(0);
@@ -35,7 +36,7 @@ public final class FailedMoves {
   /// Whether the task's failure makes automatic moves skip its node. One failure is enough if the
   /// task never ran, or if the cluster can't store the count yet.
   static boolean barsNode(ClusterState state, Task task, Instant now) {
-    return isFailedMove(task, now)
+    return isFailedMove(state, task, now)
         && (task.getFailedMoves() + 1 >= MAX || !task.hasRunningSince() || !isStored(state));
   }
 
@@ -44,11 +45,21 @@ public final class FailedMoves {
   }
 
   /// Whether the task was moved to its node, and recently failed soon after.
-  private static boolean isFailedMove(Task task, Instant now) {
-    var ended = Times.instant(task.getUpdatedAt());
+  private static boolean isFailedMove(ClusterState state, Task task, Instant now) {
     return TaskStates.hasFailed(task)
         && !task.getMovedFrom().isEmpty()
-        && !SlotFailures.hasRunFor(task, SlotFailures.STABLE, ended)
-        && ended.plus(SlotFailures.MEMORY).isAfter(now);
+        && Times.instant(task.getUpdatedAt()).plus(SlotFailures.MEMORY).isAfter(now)
+        && !SlotFailures.hasRunFor(task, SlotFailures.STABLE, ranUntil(state, task));
+  }
+
+  /// A node that has crashed reports the failure only after its downtime, but the task is replaced
+  /// when that begins.
+  private static Instant ranUntil(ClusterState state, Task task) {
+    return SlotHistory.of(state, Slot.of(task)).tasks().stream()
+        .filter(other -> other.getMovedFrom().isEmpty())
+        .filter(other -> other.getSpecVersion() == task.getSpecVersion())
+        .map(other -> Times.instant(other.getCreatedAt()))
+        .filter(Times.instant(task.getCreatedAt())::isBefore)
+        .reduce(Times.instant(task.getUpdatedAt()), BinaryOperator.minBy(Instant::compareTo));
   }
 }

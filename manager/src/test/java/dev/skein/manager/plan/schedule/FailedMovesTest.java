@@ -81,6 +81,18 @@ class FailedMovesTest {
   }
 
   @Test
+  void theDowntimeOfANodeThatBootsSlowlyIsNoRunTime() {
+    start();
+    world.passWorking(Duration.ofMinutes(1));
+
+    for (var i = 0; i < 3; i++) {
+      rebootA(Duration.ofMinutes(10));
+    }
+
+    assertThatAIsSkippedForAnHour();
+  }
+
+  @Test
   void aReplicaThatCausesTheFaultIsMovedThereThreeTimes() {
     start();
     world.passWorking(Duration.ofMinutes(1));
@@ -180,9 +192,13 @@ class FailedMovesTest {
   }
 
   private void rebootA() {
+    rebootA(Duration.ofMinutes(1));
+  }
+
+  private void rebootA(Duration downtime) {
     var lost = world.running("web").stream().filter(it -> it.getNodeId().equals("a")).toList();
     assertThat(lost).isNotEmpty();
-    world.nodeState("a", NodeState.NODE_STATE_DOWN).passWorking(Duration.ofMinutes(1));
+    world.nodeState("a", NodeState.NODE_STATE_DOWN).passWorking(downtime);
     world.nodeState("a", NodeState.NODE_STATE_READY);
     lost.forEach(task -> world.fail(world.task(task.getId())));
     world.passWorking(BUDGET);

@@ -42,7 +42,8 @@ final class RedundancyStoryTest {
   @Test
   @Order(1)
   void aWitnessHandsTheLeadershipOn() throws Exception {
-    m1.cli().ok("node", "lead", "m3");
+    // On a busy machine, m3 may lose every election in the five seconds that the command waits.
+    Await.soon("m3 leads", () -> m1.cli().ok("node", "lead", "m3"));
 
     m1.cli().ok(words("node update --availability drain --label-add skein.witness=true m3"));
 

@@ -49,15 +49,15 @@
     <dnsjava.version>3.7.1</dnsjava.version>
     <grpc.version>1.86.0</grpc.version>
     <gson.version>2.15.0</gson.version>
-    <httpclient.version>5.6.6</httpclient.version>
+    <httpclient.version>5.7</httpclient.version>
     <jspecify.version>1.0.1</jspecify.version>
     <netty.version>4.2.22.Final</netty.version>
-    <nimbus-jose.version>10.11.1</nimbus-jose.version>
+    <nimbus-jose.version>10.11.2</nimbus-jose.version>
     <nimbus.version>11.39.1</nimbus.version>
     <picocli.version>4.7.7</picocli.version>
     <prometheus.version>1.10.0</prometheus.version>
     <protobuf.version>4.37.1</protobuf.version>
-    <ratis.version>3.3.0</ratis.version>
+    <ratis.version>3.3.1</ratis.version>
     <cron-utils.version>9.2.1</cron-utils.version>
     <re2j.version>1.9</re2j.version>
     <slf4j.version>2.0.20</slf4j.version>
@@ -69,27 +69,28 @@
     <archunit.version>1.5.1</archunit.version>
     <assertj.version>3.27.7</assertj.version>
     <jazzer.version>0.30.0</jazzer.version>
+    <!-- Later versions restrict who may use them, and print a notice into every test run. -->
     <jqwik.version>1.9.3</jqwik.version>
-    <json-schema-validator.version>2.0.8</json-schema-validator.version>
+    <json-schema-validator.version>3.0.9</json-schema-validator.version>
     <junit.version>5.14.4</junit.version>
 
     <!-- Compilers, linters and the formatter. -->
-    <ecj.version>3.46.100</ecj.version>
-    <errorprone.version>2.52.0</errorprone.version>
+    <ecj.version>3.47.0</ecj.version>
+    <errorprone.version>2.54.0</errorprone.version>
     <forbiddenapis.version>3.11</forbiddenapis.version>
-    <google-java-format.version>1.35.0</google-java-format.version>
+    <google-java-format.version>2.0.0</google-java-format.version>
     <nullaway.version>0.14.4</nullaway.version>
-    <!-- Maven 3.8 can't load later versions. -->
-    <plexus-compiler.version>2.13.0</plexus-compiler.version>
+    <!-- Must be the version that maven-compiler-plugin uses. -->
+    <plexus-compiler.version>2.17.0</plexus-compiler.version>
 
     <!-- Maven plugins. -->
-    <exec-maven-plugin.version>3.6.4</exec-maven-plugin.version>
+    <exec-maven-plugin.version>3.8.1</exec-maven-plugin.version>
     <maven-compiler-plugin.version>3.16.0</maven-compiler-plugin.version>
     <maven-dependency-plugin.version>3.11.0</maven-dependency-plugin.version>
-    <maven-enforcer-plugin.version>3.7.0</maven-enforcer-plugin.version>
-    <maven-surefire-plugin.version>3.6.1</maven-surefire-plugin.version>
-    <protobuf-maven-plugin.version>3.10.3</protobuf-maven-plugin.version>
-    <spotless-maven-plugin.version>3.11.0</spotless-maven-plugin.version>
+    <maven-enforcer-plugin.version>3.8.0</maven-enforcer-plugin.version>
+    <maven-surefire-plugin.version>3.7.0</maven-surefire-plugin.version>
+    <protobuf-maven-plugin.version>5.1.14</protobuf-maven-plugin.version>
+    <spotless-maven-plugin.version>3.12.0</spotless-maven-plugin.version>
   </properties>
 
   <dependencyManagement>
@@ -368,7 +369,7 @@
         <version>${json-schema-validator.version}</version>
         <exclusions>
           <exclusion>
-            <groupId>com.fasterxml.jackson.dataformat</groupId>
+            <groupId>tools.jackson.dataformat</groupId>
             <artifactId>jackson-dataformat-yaml</artifactId>
           </exclusion>
         </exclusions>
@@ -493,6 +494,30 @@
         </plugin>
       </plugins>
     </pluginManagement>
+    <plugins>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-enforcer-plugin</artifactId>
+        <version>${maven-enforcer-plugin.version}</version>
+        <executions>
+          <execution>
+            <id>maven-version</id>
+            <goals>
+              <goal>enforce</goal>
+            </goals>
+            <inherited>false</inherited>
+            <configuration>
+              <rules>
+                <requireMavenVersion>
+                  <version>[3.10,)</version>
+                  <message>Skein needs Maven 3.10 or newer, and this is ${maven.version}.</message>
+                </requireMavenVersion>
+              </rules>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+    </plugins>
   </build>
 
   <profiles>
@@ -632,9 +657,6 @@
                 </goals>
                 <configuration>
                   <rules>
-                    <requireMavenVersion>
-                      <version>[3.8.7,)</version>
-                    </requireMavenVersion>
                     <dependencyConvergence/>
                     <banDuplicatePomDependencyVersions/>
                     <reactorModuleConvergence/>

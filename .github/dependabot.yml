@@ -15,8 +15,10 @@ updates:
       # Version 3 reads some valid Compose files differently.
       - dependency-name: org.snakeyaml:snakeyaml-engine
         update-types: [version-update:semver-major]
-      # Later versions don't run on Maven 3.8, which Debian 12 ships.
+      # It must match the version that maven-compiler-plugin uses.
       - dependency-name: org.codehaus.plexus:plexus-compiler-eclipse
+      # Later versions restrict who may use them.
+      - dependency-name: net.jqwik:jqwik
 
   - package-ecosystem: npm
     directory: /dashboard
@@ -26,7 +28,7 @@ updates:
       dashboard:
         update-types: [minor, patch]
     ignore:
-      # openapi-typescript requires TypeScript 5.
+      # openapi-typescript requires TypeScript 5. The type check uses the alias typescript-7.
       - dependency-name: typescript
         update-types: [version-update:semver-major]
 

@@ -27,7 +27,9 @@ jobs:
           cache: maven
       - uses: actions/setup-node@v4
         with:
-          node-version: "22"
+          node-version: "26"
+      - name: Install Maven
+        run: .github/install-maven
       - name: Build the packages
         run: |
           sudo apt-get update -qq

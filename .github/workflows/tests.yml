@@ -26,7 +26,9 @@ jobs:
           cache: maven
       - uses: actions/setup-node@v4
         with:
-          node-version: "22"
+          node-version: "26"
+      - name: Install Maven
+        run: .github/install-maven
       - name: Prepare the runner
         run: .github/prepare-runner
       - name: Run the tests
@@ -53,7 +55,9 @@ jobs:
           cache: maven
       - uses: actions/setup-node@v4
         with:
-          node-version: "22"
+          node-version: "26"
+      - name: Install Maven
+        run: .github/install-maven
       - name: Look for KVM
         id: kvm
         run: |

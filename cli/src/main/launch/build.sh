@@ -28,7 +28,7 @@ exec 9>"$target/.build-lock"
 stale || exit 0
 
 need_jdk
-command -v mvn >/dev/null 2>&1 || fail "must be built, which needs Maven 3.8.7 or newer: apt-get install maven"
+command -v mvn >/dev/null 2>&1 || fail "must be built, which needs Maven 3.10 or newer"
 echo "skein: building; the first build downloads libraries and takes a minute or two" >&2
 . "$scripts/maven.sh"
 cd "$root" || exit

@@ -201,7 +201,7 @@ class LauncherTest {
     Map<String, String> path = Map.of("PATH", tools.toString(), "SKEIN_JAVA_HOME", jdk.toString());
     Files.setLastModifiedTime(checkout.resolve("cli/target/launch.sh"), FileTime.fromMillis(0));
     assertThat(run(checkout.resolve("skein"), path, "version").output())
-        .contains("the dashboard was left out", "apt-get install nodejs npm")
+        .contains("the dashboard was left out", "Install Node.js 26")
         .endsWith("Main version\n");
     assertThat(run(checkout.resolve("skein"), path, "version").output()).doesNotContain("building");
 

@@ -38,8 +38,8 @@ final class PageFiles {
     if (PageFiles.class.getResource(folder + "index.html") == null) {
       throw new ApiException(
           501,
-          "The dashboard was left out of this build of Skein. Install Node.js 18 or newer and npm"
-              + " (apt-get install nodejs npm), build Skein again and restart the daemon.");
+          "The dashboard was left out of this build of Skein. Install Node.js 26 or newer and npm,"
+              + " build Skein again and restart the daemon.");
     }
   }
 

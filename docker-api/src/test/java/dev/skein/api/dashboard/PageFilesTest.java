@@ -9,6 +9,6 @@ class PageFilesTest {
   @Test
   void aBuildWithoutThePageSaysWhatToInstall() {
     assertThatThrownBy(() -> new PageFiles("/absent/").answer("/", RequestHead.current()))
-        .hasMessageContainingAll("left out", "Node.js 18", "npm");
+        .hasMessageContainingAll("left out", "Node.js 26", "npm");
   }
 }

@@ -11,8 +11,8 @@ import java.util.jar.Manifest;
 import java.util.regex.Pattern;
 import java.util.zip.ZipEntry;
 
-/// Removes the signatures of jars, and one class. The build has already verified the download.
-/// The startup cache can't hold classes of a signed jar, and a JVM that loads one reads all its
+/// Removes the signatures of jars, and one class. The build has already verified the download. The
+/// startup cache can't hold classes of a signed jar, and a JVM that loads one reads all its
 /// digests: 1.6 MB of text for Bouncy Castle.
 ///
 /// Usage: `Unsign CLASS JAR…`. An unsigned jar stays unchanged.

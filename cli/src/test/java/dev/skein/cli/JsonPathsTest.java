@@ -122,13 +122,12 @@ class JsonPathsTest {
     return messages.stream()
         .flatMap(JsonPathsTest::fields)
         .filter(field -> hasName(field, names[0]))
-        .anyMatch(
-            field ->
-                names.length == 1
-                    || field.isMapField()
-                    || (field.getJavaType() == FieldDescriptor.JavaType.MESSAGE
-                        && !field.isRepeated()
-                        && exists(List.of(field.getMessageType()), names[1])));
+        .anyMatch(field ->
+            names.length == 1
+                || field.isMapField()
+                || (field.getJavaType() == FieldDescriptor.JavaType.MESSAGE
+                    && !field.isRepeated()
+                    && exists(List.of(field.getMessageType()), names[1])));
   }
 
   /// Includes the fields that the API adds to the message's JSON.

@@ -98,11 +98,10 @@ public final class Cli {
     var outcome = new AtomicReference<Outcome>();
     Wait.upTo(ELECTION)
         .every(LOOK_AGAIN)
-        .until(
-            () -> {
-              outcome.set(run(words));
-              return NOT_NOW.stream().noneMatch(outcome.get().err()::contains);
-            });
+        .until(() -> {
+          outcome.set(run(words));
+          return NOT_NOW.stream().noneMatch(outcome.get().err()::contains);
+        });
     return outcome.get().ok().text();
   }
 

@@ -15,10 +15,9 @@ public final class FakeTime {
   public static Map<String, String> environment(Path clock) {
     var library =
         FakeClocks.library()
-            .orElseThrow(
-                () ->
-                    new IllegalStateException(
-                        "clocks can't be moved without libfaketime: apt-get install libfaketime"));
+            .orElseThrow(() ->
+                new IllegalStateException(
+                    "clocks can't be moved without libfaketime: apt-get install libfaketime"));
     return Map.of(
         "LD_PRELOAD",
         library.toString(),

@@ -49,7 +49,7 @@ public final class HttpConnection implements AutoCloseable {
   /// @param keep whether another request may follow
   /// @return whether the server accepts another request
   /// @throws IOException if the answer is cut off, has no length or a status other than 200, or if
-  ///     anything follows the last answer
+  ///   anything follows the last answer
   public boolean get(String path, boolean keep) throws IOException {
     var request =
         "GET %s HTTP/1.1\r\nHost: %s\r\nConnection: %s\r\n\r\n"

@@ -80,10 +80,8 @@ class ClusterImageEndpointsTest {
         new ImageRecordsService(
             store, new MutationExecutor(store, admission, clock, Runnable::run), clock);
     api =
-        ApiFixture.over(
-            () ->
-                ServerInterceptors.intercept(
-                    records, CallerInterceptor.forLocalCalls(FakeNode.ID)));
+        ApiFixture.over(() ->
+            ServerInterceptors.intercept(records, CallerInterceptor.forLocalCalls(FakeNode.ID)));
     var name = directory.toString();
     localServer =
         InProcessServerBuilder.forName(name).addService(new LocalImages()).build().start();

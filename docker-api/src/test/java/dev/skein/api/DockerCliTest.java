@@ -114,11 +114,10 @@ class DockerCliTest {
     assertThat(docker.ok("service", "scale", "-d", "web=3")).contains("web scaled to 3");
     docker.ok("service", "update", "-d", "--env-add", "C=d", "--args", "sleep 200", "web");
     assertThat(api.control.spec(created).getTaskTemplate().getContainerSpec())
-        .satisfies(
-            updated -> {
-              assertThat(updated.getEnvList()).containsExactlyInAnyOrder("A=b", "C=d");
-              assertThat(updated.getArgsList()).containsExactly("sleep", "200");
-            });
+        .satisfies(updated -> {
+          assertThat(updated.getEnvList()).containsExactlyInAnyOrder("A=b", "C=d");
+          assertThat(updated.getArgsList()).containsExactly("sleep", "200");
+        });
     docker.ok("service", "rollback", "-d", "web");
     assertThat(api.control.spec(created).getTaskTemplate().getContainerSpec().getEnvList())
         .containsExactly("A=b");

@@ -110,11 +110,10 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
           tasks().stream()
               .filter(task -> task.getId().equals(request.getRef()))
               .findFirst()
-              .ifPresent(
-                  task ->
-                      response
-                          .setObject(Object.newBuilder().setTask(task))
-                          .setTaskDetail(detail(task)));
+              .ifPresent(task ->
+                  response
+                      .setObject(Object.newBuilder().setTask(task))
+                      .setTaskDetail(detail(task)));
       case OBJECT_KIND_CLUSTER -> response.setObject(Object.newBuilder().setCluster(cluster));
       default -> {}
     }
@@ -296,13 +295,12 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
     if (service(request.getRef()) == null) {
       fail(answer, Status.NOT_FOUND, "service " + request.getRef() + " not found");
     } else if (endlessLogs) {
-      observer.setOnReadyHandler(
-          () -> {
-            while (observer.isReady()) {
-              observer.onNext(line("x".repeat(8 << 10)));
-              logsSent.incrementAndGet();
-            }
-          });
+      observer.setOnReadyHandler(() -> {
+        while (observer.isReady()) {
+          observer.onNext(line("x".repeat(8 << 10)));
+          logsSent.incrementAndGet();
+        }
+      });
     } else {
       logs.forEach(answer::onNext);
       if (!request.getOptions().getFollow()) {

@@ -240,19 +240,18 @@ class HttpServerTest {
       var answered = new CountDownLatch(1);
       var trickle =
           Thread.ofVirtual()
-              .start(
-                  () -> {
-                    try {
-                      client.send("GET /_ping HTTP/1.1\r\n");
-                      while (!answered.await(50, TimeUnit.MILLISECONDS)) {
-                        client.send("A: b\r\n");
-                      }
-                    } catch (IOException e) {
-                      // It is cut off: what the test waits for.
-                    } catch (InterruptedException e) {
-                      Thread.currentThread().interrupt();
-                    }
-                  });
+              .start(() -> {
+                try {
+                  client.send("GET /_ping HTTP/1.1\r\n");
+                  while (!answered.await(50, TimeUnit.MILLISECONDS)) {
+                    client.send("A: b\r\n");
+                  }
+                } catch (IOException e) {
+                  // It is cut off: what the test waits for.
+                } catch (InterruptedException e) {
+                  Thread.currentThread().interrupt();
+                }
+              });
       var answer = client.read();
       assertThat(answer.status()).isEqualTo(408);
       assertThat(answer.message()).isEqualTo("the request did not arrive within PT1S");

@@ -99,13 +99,12 @@ class RealControlTest {
             InstantSource.system(),
             task -> Thread.ofVirtual().start(task));
     api =
-        ApiFixture.over(
-            () ->
-                ServerInterceptors.intercept(
-                    control,
-                    leaders,
-                    notingPrincipals(),
-                    CallerInterceptor.forLocalCalls(FakeNode.ID)));
+        ApiFixture.over(() ->
+            ServerInterceptors.intercept(
+                control,
+                leaders,
+                notingPrincipals(),
+                CallerInterceptor.forLocalCalls(FakeNode.ID)));
     docker = new DockerCli(api.socket);
     store.commit(
         Bootstrap.create(

@@ -124,15 +124,14 @@ class TlsTest {
       assertThat(client.read().status()).isEqualTo(404);
     }
     assertThat(api.monitor.records)
-        .map(
-            each ->
-                String.join(
-                    " ",
-                    each.getUser(),
-                    each.getFrom(),
-                    each.getAction(),
-                    each.getTarget(),
-                    each.getReason()))
+        .map(each ->
+            String.join(
+                " ",
+                each.getUser(),
+                each.getFrom(),
+                each.getAction(),
+                each.getTarget(),
+                each.getReason()))
         .containsExactly(
             "tls=CN=alice,OU=swarm-worker,O=cluster 127.0.0.1 service.remove web not found");
   }
@@ -188,14 +187,13 @@ class TlsTest {
   @Test
   void filesWithoutCertificatesAreRefusedByName() throws Exception {
     var empty = Files.writeString(directory.resolve("empty.pem"), "");
-    assertThatThrownBy(
-            () ->
-                ApiFixture.withTls(
-                    new ApiConfig.Tls(
-                        new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                        empty,
-                        empty,
-                        empty)))
+    assertThatThrownBy(() ->
+            ApiFixture.withTls(
+                new ApiConfig.Tls(
+                    new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+                    empty,
+                    empty,
+                    empty)))
         .isInstanceOf(IOException.class)
         .hasMessageContaining("empty.pem");
   }

@@ -17,11 +17,11 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param taskId the task, unique within its published port
 /// @param host an IPv4 or IPv6 literal; names are refused because resolving them would block an
-///     event loop
+///   event loop
 /// @param port 1 to 65,535
 /// @param state whether the replica gets new connections
 /// @param inside the task's address in its own network namespace, which only its node can reach;
-///     null for a task in the node's network
+///   null for a task in the node's network
 public record Endpoint(
     String taskId, String host, int port, State state, @Nullable InetSocketAddress inside) {
 
@@ -38,7 +38,7 @@ public record Endpoint(
   /// Checks the values.
   ///
   /// @throws IllegalArgumentException when the task id is empty, the host is no address literal or
-  ///     the port is out of range
+  ///   the port is out of range
   public Endpoint {
     Objects.requireNonNull(state, "state");
     if (taskId.isEmpty()) {

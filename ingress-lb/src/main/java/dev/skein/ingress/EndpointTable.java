@@ -8,8 +8,7 @@ import java.util.List;
 ///
 /// @param ports the published ports, each port and protocol at most once; at most [#PORTS_MAX]
 /// @param http the services of the HTTP proxy: those with routes or with ports that have
-///     `app=http`,
-///     and with only those ports
+///   `app=http`, and with only those ports
 public record EndpointTable(List<PublishedPort> ports, List<MeshService> http) {
   /// The most published ports of one node.
   public static final int PORTS_MAX = 32_768;

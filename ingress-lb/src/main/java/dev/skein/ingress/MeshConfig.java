@@ -8,10 +8,10 @@ import java.util.Objects;
 ///
 /// @param address this node's address; published ports are always served there
 /// @param everyAddress whether to serve ports on all other addresses of the machine too, including
-///     loopback and the other IP family; false when other nodes share the machine
+///   loopback and the other IP family; false when other nodes share the machine
 /// @param eventLoopThreads 1 to [#EVENT_LOOPS_MAX]
 /// @param descriptorsMax file descriptors for the clients of all ports together; a TCP connection
-///     takes two, a UDP session one
+///   takes two, a UDP session one
 /// @param tcp settings of TCP ports
 /// @param udp settings of UDP ports
 public record MeshConfig(
@@ -48,7 +48,7 @@ public record MeshConfig(
     /// Checks the values.
     ///
     /// @throws IllegalArgumentException when a time is negative, one other than `holdTime` is zero,
-    ///     or a limit is below 1
+    ///   or a limit is below 1
     public Tcp {
       requirePositive("connectTimeout", connectTimeout);
       requireNotNegative("holdTime", holdTime);
@@ -62,7 +62,7 @@ public record MeshConfig(
   ///
   /// @param idleTimeout how long a client's session lasts without a datagram either way
   /// @param drainIdleTimeout the same for sessions on a draining replica, which end by silence
-  ///     alone
+  ///   alone
   /// @param sessionsPerPortMax sessions of one port; datagrams of further clients are dropped
   public record Udp(Duration idleTimeout, Duration drainIdleTimeout, int sessionsPerPortMax) {
     /// 60 s idle, 2 s on a draining replica, 16,384 sessions.
@@ -82,7 +82,7 @@ public record MeshConfig(
   /// Checks the values.
   ///
   /// @throws IllegalArgumentException when the number of threads is out of range or
-  ///     `descriptorsMax` is below 1
+  ///   `descriptorsMax` is below 1
   public MeshConfig {
     Objects.requireNonNull(address, "address");
     if (eventLoopThreads < 1 || eventLoopThreads > EVENT_LOOPS_MAX) {

@@ -12,8 +12,8 @@ public record MeshStats(List<Port> ports) {
     ports = List.copyOf(ports);
   }
 
-  /// The counters of one port. A UDP session counts as a connection. Bytes that the kernel
-  /// carries include their packets' headers.
+  /// The counters of one port. A UDP session counts as a connection. Bytes that the kernel carries
+  /// include their packets' headers.
   ///
   /// @param serviceId the owning service
   /// @param key port and protocol
@@ -24,11 +24,10 @@ public record MeshStats(List<Port> ports) {
   /// @param bytesToClients payload bytes sent to clients
   /// @param retries failed attempts to reach a replica
   /// @param refused clients turned away: at a limit, or because no replica answered within the hold
-  ///     time
+  ///   time
   /// @param denied clients that are not in the port's allow-list; not part of `refused`
   /// @param latency how long the proxy's clients waited until a replica took their TCP connection
-  ///     or
-  ///     began its HTTP answer; it goes on counting
+  ///   or began its HTTP answer; it goes on counting
   public record Port(
       String serviceId,
       PortKey key,

@@ -212,11 +212,10 @@ public final class ManagerNode implements AutoCloseable {
     var answers = new RouteAnswerCounter(config.steadyClock());
     stats.onMeasured(answers::add);
     var authenticators = new AuthenticatorProbe(store, config.steadyClock());
-    problems.useAnswers(
-        () -> {
-          answers.forgetOutages(ProblemRecords.stored(store.state()));
-          return answers.current().withUnguarded(authenticators.open());
-        });
+    problems.useAnswers(() -> {
+      answers.forgetOutages(ProblemRecords.stored(store.state()));
+      return answers.current().withUnguarded(authenticators.open());
+    });
     var mutations =
         new MutationExecutor(
             store, new Admission(raft::peers, config.random()), config.clock(), calls);
@@ -526,16 +525,15 @@ public final class ManagerNode implements AutoCloseable {
     raft.peers().stream()
         .filter(peer -> !peer.leader() && Boolean.TRUE.equals(peer.reachable()))
         .findFirst()
-        .ifPresent(
-            peer -> {
-              try {
-                raft.transferLeadership(peer.member().id()).get(CLOSE_SECONDS, TimeUnit.SECONDS);
-              } catch (ExecutionException | TimeoutException e) {
-                LOG.info("leadership was not handed over: {}", e.getMessage());
-              } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-              }
-            });
+        .ifPresent(peer -> {
+          try {
+            raft.transferLeadership(peer.member().id()).get(CLOSE_SECONDS, TimeUnit.SECONDS);
+          } catch (ExecutionException | TimeoutException e) {
+            LOG.info("leadership was not handed over: {}", e.getMessage());
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+          }
+        });
   }
 
   private static void stop(@Nullable Server server) {

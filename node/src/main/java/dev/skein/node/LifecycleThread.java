@@ -71,16 +71,15 @@ final class LifecycleThread {
 
   /// Runs a step after a delay, unless the daemon stops first.
   void later(Duration delay, Runnable step) {
-    Thread.startVirtualThread(
-        () -> {
-          try {
-            if (waited(delay)) {
-              thread.execute(step);
-            }
-          } catch (InterruptedException | RejectedExecutionException e) {
-            LOG.debug("closing", e);
-          }
-        });
+    Thread.startVirtualThread(() -> {
+      try {
+        if (waited(delay)) {
+          thread.execute(step);
+        }
+      } catch (InterruptedException | RejectedExecutionException e) {
+        LOG.debug("closing", e);
+      }
+    });
   }
 
   /// Blocks, and repeats a step until the daemon stops or the step fails.

@@ -173,13 +173,12 @@ final class LocalNodeApi implements LocalNode {
   public Channel requireLocal() {
     if (local() == null) {
       try {
-        thread.run(
-            () -> {
-              requireUnlocked();
-              if (node.member() == null && !Files.exists(files.record())) {
-                node.standalone().start();
-              }
-            });
+        thread.run(() -> {
+          requireUnlocked();
+          if (node.member() == null && !Files.exists(files.record())) {
+            node.standalone().start();
+          }
+        });
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
@@ -189,46 +188,43 @@ final class LocalNodeApi implements LocalNode {
 
   @Override
   public String init(InitRequest request) throws InterruptedException {
-    return thread.call(
-        () -> {
-          if (request.getForceNewCluster()) {
-            requireUnlocked();
-            return node.foundAgain(request).record().getNodeId();
-          }
-          requireInactive();
-          var founded = node.founder().found(request);
-          node.activateNew(founded, () -> {});
-          return founded.record().getNodeId();
-        });
+    return thread.call(() -> {
+      if (request.getForceNewCluster()) {
+        requireUnlocked();
+        return node.foundAgain(request).record().getNodeId();
+      }
+      requireInactive();
+      var founded = node.founder().found(request);
+      node.activateNew(founded, () -> {});
+      return founded.record().getNodeId();
+    });
   }
 
   @Override
   public void join(JoinRequest request) throws InterruptedException {
-    thread.run(
-        () -> {
-          requireInactive();
-          var keys = joining == null ? CertificateRequest.newKeyPair() : joining;
-          joining = keys;
-          var joined = node.joiner(keys).join(request);
-          node.activateNew(joined.member(), joined.member()::withdraw);
-          joining = null;
-          if (!joined.late().isEmpty()) {
-            node.retryFollow(joined.late());
-            throw new ApiException(503, LATE + joined.late());
-          }
-        });
+    thread.run(() -> {
+      requireInactive();
+      var keys = joining == null ? CertificateRequest.newKeyPair() : joining;
+      joining = keys;
+      var joined = node.joiner(keys).join(request);
+      node.activateNew(joined.member(), joined.member()::withdraw);
+      joining = null;
+      if (!joined.late().isEmpty()) {
+        node.retryFollow(joined.late());
+        throw new ApiException(503, LATE + joined.late());
+      }
+    });
   }
 
   @Override
   public String restore(RestoreRequest request, ClusterBackup backup) throws InterruptedException {
-    return thread.call(
-        () -> {
-          requireInactive();
-          var restored = node.founder().restore(request, backup);
-          node.activateNew(restored, () -> {});
-          LOG.info("restored the swarm from its backup of entry {}", backup.info().getIndex());
-          return restored.record().getNodeId();
-        });
+    return thread.call(() -> {
+      requireInactive();
+      var restored = node.founder().restore(request, backup);
+      node.activateNew(restored, () -> {});
+      LOG.info("restored the swarm from its backup of entry {}", backup.info().getIndex());
+      return restored.record().getNodeId();
+    });
   }
 
   @Override
@@ -264,37 +260,34 @@ final class LocalNodeApi implements LocalNode {
 
   @Override
   public void rejoin(String manager) throws InterruptedException {
-    thread.run(
-        () -> {
-          requireUnlocked();
-          requireMember();
-          node.rejoin(manager);
-        });
+    thread.run(() -> {
+      requireUnlocked();
+      requireMember();
+      node.rejoin(manager);
+    });
   }
 
   @Override
   public void leave(boolean force) throws InterruptedException {
-    thread.run(
-        () -> {
-          if (node.isLocked()) {
-            node.leaver().leaveLocked(force);
-            node.deactivate();
-          } else {
-            node.leaver().leave(requireMember(), force, node::deactivate);
-          }
-          node.standalone().resume();
-        });
+    thread.run(() -> {
+      if (node.isLocked()) {
+        node.leaver().leaveLocked(force);
+        node.deactivate();
+      } else {
+        node.leaver().leave(requireMember(), force, node::deactivate);
+      }
+      node.standalone().resume();
+    });
   }
 
   @Override
   public void unlock(String key) throws InterruptedException {
-    thread.run(
-        () -> {
-          if (node.isLocked()) {
-            Autolock.unlock(files.identityStore(), key);
-            node.resume();
-          }
-        });
+    thread.run(() -> {
+      if (node.isLocked()) {
+        Autolock.unlock(files.identityStore(), key);
+        node.resume();
+      }
+    });
   }
 
   @Override

@@ -168,10 +168,8 @@ final class NodeLifecycle implements AutoCloseable {
         files
             .identityStore()
             .load()
-            .orElseThrow(
-                () ->
-                    new IOException(
-                        files.identity() + " is missing; " + files.record() + " is not"));
+            .orElseThrow(() ->
+                new IOException(files.identity() + " is missing; " + files.record() + " is not"));
     if (!identity.subject().nodeId().equals(record.getNodeId())) {
       throw new IOException(
           "%s has the certificate of node %s, but this is node %s"

@@ -147,11 +147,10 @@ public final class HostTaskNetwork implements TaskNetwork {
   /// The request's ports, with this node's address where they answer only there.
   private List<PortConfig> placed(AttachRequest request) {
     return request.ports().stream()
-        .map(
-            port ->
-                request.advertisedOnly() && isHost(port) && port.getHostAddr().isEmpty()
-                    ? port.toBuilder().setHostAddr(address.getHostAddress()).build()
-                    : port)
+        .map(port ->
+            request.advertisedOnly() && isHost(port) && port.getHostAddr().isEmpty()
+                ? port.toBuilder().setHostAddr(address.getHostAddress()).build()
+                : port)
         .toList();
   }
 

@@ -129,12 +129,11 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
       served = table;
       fabric
           .sandboxes()
-          .forEach(
-              (id, sandbox) -> {
-                if (sandbox.stage() != Stage.STAGE_LEFT) {
-                  unclaimed.add(id);
-                }
-              });
+          .forEach((id, sandbox) -> {
+            if (sandbox.stage() != Stage.STAGE_LEFT) {
+              unclaimed.add(id);
+            }
+          });
     }
     resets = new ConnectionResets(node, fabric, table, hostPorts::byTask, nanoTime.getAsLong());
     renewKey();

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 /// A task's address and ports.
 ///
 /// @param address the numeric address that the task listens on, `0.0.0.0` for all
-/// @param ports the task's target ports; the published port of each is the node's. The task
-///     listens on that, or on the target if it has a namespace
+/// @param ports the task's target ports; the published port of each is the node's. The task listens
+///   on that, or on the target if it has a namespace
 /// @param namespace the file of the task's own network namespace; null on the node's network
 /// @param addresses the task's own in its networks, without prefix length
 /// @param cards a virtual machine's; none for other tasks
@@ -65,9 +65,8 @@ public record TaskAddressAndPorts(
 
   private boolean yields(PortConfig port) {
     return ports.stream()
-        .anyMatch(
-            other ->
-                other.getTargetPort() == port.getTargetPort()
-                    && Ports.protocol(other).getNumber() < Ports.protocol(port).getNumber());
+        .anyMatch(other ->
+            other.getTargetPort() == port.getTargetPort()
+                && Ports.protocol(other).getNumber() < Ports.protocol(port).getNumber());
   }
 }

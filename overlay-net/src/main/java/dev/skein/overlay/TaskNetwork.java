@@ -9,15 +9,15 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 
-/// Attaches tasks to the networks of their node. Thread-safe; only [#attach] and the steps of
-/// a migration block.
+/// Attaches tasks to the networks of their node. Thread-safe; only [#attach] and the steps of a
+/// migration block.
 public interface TaskNetwork {
 
   /// Assigns the task's addresses and ports before it starts. A target that is published on several
   /// ports is one port of the task.
   ///
   /// @throws NetworkRejection when a required port is taken or the node can't make the network; the
-  ///     task then holds nothing
+  ///   task then holds nothing
   TaskAddressAndPorts attach(AttachRequest request) throws NetworkRejection;
 
   /// Releases what an ended task holds; does nothing for an unknown task.
@@ -71,6 +71,6 @@ public interface TaskNetwork {
   /// Takes the next part of the managers' updates.
   ///
   /// @param applied runs, on any thread, once the tasks follow the update that this part ends; not
-  ///     if a later update overtakes it
+  ///   if a later update overtakes it
   default void update(NetworkUpdate part, Runnable applied) {}
 }

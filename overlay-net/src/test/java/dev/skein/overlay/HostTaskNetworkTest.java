@@ -170,9 +170,8 @@ class HostTaskNetworkTest {
     var ports = attachment.ports().stream().map(PortConfig::getPublishedPort).toList();
     assertThat(ports)
         .doesNotHaveDuplicates()
-        .allSatisfy(
-            port ->
-                assertThat(port).isBetween(HostTaskNetwork.FIRST_PORT, HostTaskNetwork.LAST_PORT));
+        .allSatisfy(port ->
+            assertThat(port).isBetween(HostTaskNetwork.FIRST_PORT, HostTaskNetwork.LAST_PORT));
     assertThat(attachment.environment())
         .containsExactlyInAnyOrderEntriesOf(
             Map.of(

@@ -315,16 +315,15 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
   }
 
   static void repeat(Channel channel, Namespace.Action<?> step) {
-    Thread.startVirtualThread(
-        () -> {
-          while (channel.isOpen()) {
-            try {
-              step.run();
-            } catch (IOException e) {
-              // The client notices.
-            }
-          }
-        });
+    Thread.startVirtualThread(() -> {
+      while (channel.isOpen()) {
+        try {
+          step.run();
+        } catch (IOException e) {
+          // The client notices.
+        }
+      }
+    });
   }
 
   static String get(Namespace from, String address) throws IOException {

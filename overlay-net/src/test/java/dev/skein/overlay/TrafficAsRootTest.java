@@ -299,13 +299,12 @@ final class TrafficAsRootTest {
     for (var i = 10; i < 22; i++) {
       var id = "web." + i;
       var joined = List.of(host.allocate(id, "net", "10.0.1." + i + "/24"));
-      lives.add(
-          () -> {
-            host.attach(id, Mode.OVERLAY, joined);
-            host.networks.detach(id);
-            host.attach(id, Mode.OVERLAY, joined, port(Protocol.PROTOCOL_TCP));
-            return id;
-          });
+      lives.add(() -> {
+        host.attach(id, Mode.OVERLAY, joined);
+        host.networks.detach(id);
+        host.attach(id, Mode.OVERLAY, joined, port(Protocol.PROTOCOL_TCP));
+        return id;
+      });
     }
 
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {

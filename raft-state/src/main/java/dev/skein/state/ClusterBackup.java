@@ -59,7 +59,7 @@ public record ClusterBackup(BackupInfo info, ClusterState state) {
   /// Reads a backup to the stream's end.
   ///
   /// @throws IOException with a message for the user, if the passphrase is wrong or the backup is
-  ///     truncated, altered or too new
+  ///   truncated, altered or too new
   public static ClusterBackup read(InputStream in, Passphrase passphrase) throws IOException {
     return readUnsealed(passphrase.open(in));
   }

@@ -101,13 +101,10 @@ public final class ImageTags {
 
   public static Stream<Deployed> deployed(Image image) {
     return image.getDeploymentTagsList().stream()
-        .flatMap(
-            group ->
-                IntStream.range(0, group.getTagsCount())
-                    .mapToObj(
-                        i ->
-                            new Deployed(
-                                group.getRepository(), group.getTags(i), group.getPushes(i))));
+        .flatMap(group ->
+            IntStream.range(0, group.getTagsCount())
+                .mapToObj(i ->
+                    new Deployed(group.getRepository(), group.getTags(i), group.getPushes(i))));
   }
 
   public static Image.Builder without(Image image, Collection<String> names) {

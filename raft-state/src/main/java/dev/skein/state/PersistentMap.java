@@ -59,10 +59,9 @@ public final class PersistentMap<V> {
 
   /// The values whose keys begin with `prefix`, in order.
   public Collection<V> valuesWithPrefix(String prefix) {
-    return LazyCollection.uncounted(
-        () ->
-            new CursorIterator<>(
-                tree.cursorFrom(prefix), key -> key.startsWith(prefix), (_, value) -> value));
+    return LazyCollection.uncounted(() ->
+        new CursorIterator<>(
+            tree.cursorFrom(prefix), key -> key.startsWith(prefix), (_, value) -> value));
   }
 
   @Override

@@ -6,9 +6,9 @@ import java.util.List;
 
 /// The replicated state machine, as Raft sees it.
 ///
-/// All methods run on one thread at a time, in log order, and see strictly increasing indices
-/// (gaps are possible: a restore skips entries). An exception from any of them stops the node: a
-/// replica that could not apply an entry must not go on.
+/// All methods run on one thread at a time, in log order, and see strictly increasing indices (gaps
+/// are possible: a restore skips entries). An exception from any of them stops the node: a replica
+/// that could not apply an entry must not go on.
 public interface ReplicatedStateMachine {
   /// Applies the records of one log entry, in order. Must be deterministic: no clock, no random.
   ///
@@ -34,8 +34,7 @@ public interface ReplicatedStateMachine {
   /// Replaces the whole state, at start or when the leader sends its snapshot.
   ///
   /// @param index the state's Raft index
-  /// @param in the output of [StateSnapshot#writeTo]; the caller checks that it is read to its
-  ///     end
+  /// @param in the output of [StateSnapshot#writeTo]; the caller checks that it is read to its end
   /// @throws IOException if it cannot be understood; the node then refuses to serve
   void restore(long index, InputStream in) throws IOException;
 }

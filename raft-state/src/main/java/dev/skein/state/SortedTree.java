@@ -7,14 +7,14 @@ import java.util.function.BiFunction;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/// A persistent B+tree: immutable, sorted by its keys, sharing all untouched nodes with the
-/// tree it was edited from.
+/// A persistent B+tree: immutable, sorted by its keys, sharing all untouched nodes with the tree it
+/// was edited from.
 ///
 /// Leaves and branches are the same [Node]: parallel arrays of keys and slots, where a slot is a
 /// value in a leaf and a child in a branch. In a branch, `keys[i]` is a lower bound of everything
 /// under `slots[i]` and greater than everything under `slots[i - 1]`. Nodes are wide and their
-/// arrays are cut to size, which keeps the heap per entry near that of two references and
-/// the [abbreviation][KeyOrder#abbreviate] of the key.
+/// arrays are cut to size, which keeps the heap per entry near that of two references and the
+/// [abbreviation][KeyOrder#abbreviate] of the key.
 ///
 /// Edits go through an [Editor], which owns the nodes it has made: a batch of edits copies each
 /// node once, not once per edit (like Clojure's transients, by Bagwell and Hickey). A tree is safe

@@ -9,7 +9,7 @@ import java.util.function.Predicate;
 /// A persistent index of tasks, grouped by service or by node and sorted within each group.
 ///
 /// @param <V> what the index holds for each task. That by service holds the tasks, because planners
-///     walk it all the time. That by node holds references, so updating a task leaves it unchanged.
+///   walk it all the time. That by node holds references, so updating a task leaves it unchanged.
 /// @param size the number of tasks in all groups
 record TaskIndex<V>(KeyOrder<Ref> order, PersistentMap<SortedTree<Ref, V>> groups, int size) {
   /// The parts of a task that never change. All indexes share one instance per task.

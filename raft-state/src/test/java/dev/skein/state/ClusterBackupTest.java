@@ -48,10 +48,9 @@ class ClusterBackupTest {
   }
 
   private static void refused(byte[] bytes, String passphrase, String reason) {
-    assertThatThrownBy(
-            () ->
-                ClusterBackup.verify(
-                    new ByteArrayInputStream(bytes), new Passphrase(passphrase.getBytes(UTF_8))))
+    assertThatThrownBy(() ->
+            ClusterBackup.verify(
+                new ByteArrayInputStream(bytes), new Passphrase(passphrase.getBytes(UTF_8))))
         .isInstanceOf(IOException.class)
         .hasMessageContaining(reason);
   }

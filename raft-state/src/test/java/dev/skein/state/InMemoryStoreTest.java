@@ -73,11 +73,10 @@ class InMemoryStoreTest {
         assertThat(commit.before()).isSameAs(before);
         assertThat(commit.changes())
             .singleElement()
-            .satisfies(
-                change -> {
-                  assertThat(change.isCreate()).isTrue();
-                  assertThat(change.after()).isEqualTo(commit.after().node(change.id()));
-                });
+            .satisfies(change -> {
+              assertThat(change.isCreate()).isTrue();
+              assertThat(change.after()).isEqualTo(commit.after().node(change.id()));
+            });
         before = commit.after();
       }
       assertThat(watch.poll()).isNull();
@@ -132,14 +131,13 @@ class InMemoryStoreTest {
     var watch = store.watch();
     var ended = new CompletableFuture<Throwable>();
     Thread.ofVirtual()
-        .start(
-            () -> {
-              try {
-                watch.take();
-              } catch (IllegalStateException | InterruptedException closed) {
-                ended.complete(closed);
-              }
-            });
+        .start(() -> {
+          try {
+            watch.take();
+          } catch (IllegalStateException | InterruptedException closed) {
+            ended.complete(closed);
+          }
+        });
     watch.close();
     assertThat(ended.get(60, TimeUnit.SECONDS)).hasMessage("the watch is closed");
   }

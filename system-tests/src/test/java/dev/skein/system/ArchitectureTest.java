@@ -61,17 +61,16 @@ class ArchitectureTest {
 
   @ArchTest
   static void modulesDependInOneDirection(JavaClasses classes) {
-    USES.forEach(
-        (module, allowed) ->
-            noClasses()
-                .that()
-                .resideInAPackage("dev.skein." + module + "..")
-                .should()
-                .dependOnClassesThat(
-                    DescribedPredicate.describe(
-                        "belong to other modules than " + allowed,
-                        type -> isForeign(type.getPackageName(), module, allowed)))
-                .check(classes));
+    USES.forEach((module, allowed) ->
+        noClasses()
+            .that()
+            .resideInAPackage("dev.skein." + module + "..")
+            .should()
+            .dependOnClassesThat(
+                DescribedPredicate.describe(
+                    "belong to other modules than " + allowed,
+                    type -> isForeign(type.getPackageName(), module, allowed)))
+            .check(classes));
   }
 
   @ArchTest

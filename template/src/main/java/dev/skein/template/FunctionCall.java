@@ -63,9 +63,8 @@ record FunctionCall(TemplateEvaluation run, List<JsonElement> arguments) {
       case "upper" -> map(LetterCase::upper);
       case "lower" -> map(LetterCase::lower);
       case "title" ->
-          map(
-              text ->
-                  text.isEmpty() ? "" : Character.toUpperCase(text.charAt(0)) + text.substring(1));
+          map(text ->
+              text.isEmpty() ? "" : Character.toUpperCase(text.charAt(0)) + text.substring(1));
       case "join" -> join();
       case "split" -> split();
       case "contains" -> new JsonPrimitive(searched().contains(text(1)));

@@ -266,11 +266,10 @@ final class TemplateParser {
     }
     countTerm();
     String name = field.substring(1);
-    return fields(
-        (run, dot) -> {
-          JsonElement parent = base.evaluate(run, dot);
-          return run.at(start).field(parent, name);
-        });
+    return fields((run, dot) -> {
+      JsonElement parent = base.evaluate(run, dot);
+      return run.at(start).field(parent, name);
+    });
   }
 
   private JsonElement literal() {

@@ -138,14 +138,13 @@ final class NodeChecker {
     var mayKill = disk.condition().isEmpty();
     if (containers.isInUse() && tendsRelay.compareAndSet(false, true)) {
       // The relay's socket is on the disk, which may hang.
-      blocking.execute(
-          () -> {
-            try {
-              containers.tendLogRelay(mayKill);
-            } finally {
-              tendsRelay.set(false);
-            }
-          });
+      blocking.execute(() -> {
+        try {
+          containers.tendLogRelay(mayKill);
+        } finally {
+          tendsRelay.set(false);
+        }
+      });
     }
   }
 

@@ -170,13 +170,8 @@ final class NodeIngress {
     // Sorted, because the managers store every description that differs from the last.
     var failed = new TreeMap<String, String>();
     mesh.status().failed().forEach((port, reason) -> failed.put("published port " + port, reason));
-    failed.forEach(
-        (name, reason) ->
-            description
-                .addCapabilitiesBuilder()
-                .setName(name)
-                .setAvailable(false)
-                .setReason(reason));
+    failed.forEach((name, reason) ->
+        description.addCapabilitiesBuilder().setName(name).setAvailable(false).setReason(reason));
   }
 
   /// The addresses of the nodes that have endpoints.

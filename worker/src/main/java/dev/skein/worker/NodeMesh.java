@@ -50,16 +50,15 @@ final class NodeMesh {
     }
     var node = new NodeMesh(new KernelMesh(proxy, config, Namespace.HOST, worker.nanoTime()));
     networks.meshMarks(node.mesh::markOf);
-    networks.onTable(
-        table -> {
-          // A node is among the peers only if it may and can change its kernel's network.
-          if (table.peers().containsKey(worker.nodeId())
-              && !(table.peers().equals(node.latest.peers())
-                  && table.ingress().equals(node.latest.ingress()))) {
-            node.latest = table;
-            blocking.execute(node::tellMembers);
-          }
-        });
+    networks.onTable(table -> {
+      // A node is among the peers only if it may and can change its kernel's network.
+      if (table.peers().containsKey(worker.nodeId())
+          && !(table.peers().equals(node.latest.peers())
+              && table.ingress().equals(node.latest.ingress()))) {
+        node.latest = table;
+        blocking.execute(node::tellMembers);
+      }
+    });
     return node.mesh;
   }
 

@@ -165,22 +165,20 @@ final class NodeVolumes implements AutoCloseable {
   void attach(Agent made, Runnable changed) {
     agent = made;
     watcher.start(made, changed);
-    guard.setReplicas(
-        id -> {
-          var task = made.task(id);
-          return task == null
-              ? ""
-              : task.assignment().getServiceName() + "." + task.assignment().getTask().getSlot();
-        });
+    guard.setReplicas(id -> {
+      var task = made.task(id);
+      return task == null
+          ? ""
+          : task.assignment().getServiceName() + "." + task.assignment().getTask().getSlot();
+    });
   }
 
   /// Sets who is told that [#describe] may have changed.
   void onChange(Runnable listener) {
-    store.onDisksChange(
-        () -> {
-          site.sweep();
-          Thread.ofVirtual().name("node-disks").start(listener);
-        });
+    store.onDisksChange(() -> {
+      site.sweep();
+      Thread.ofVirtual().name("node-disks").start(listener);
+    });
   }
 
   /// Does not block.

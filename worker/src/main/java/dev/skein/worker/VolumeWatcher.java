@@ -51,14 +51,13 @@ final class VolumeWatcher implements AutoCloseable {
   void start(Agent agent, Runnable changed) {
     containers
         .volumes()
-        .setReplicas(
-            id -> {
-              // The predecessor's volume must have its name before this task asks for it.
-              var task = agent.task(id);
-              var replica = task == null ? "" : task.assignment().getReplica();
-              handOn(agent, replica::equals);
-              return replica;
-            });
+        .setReplicas(id -> {
+          // The predecessor's volume must have its name before this task asks for it.
+          var task = agent.task(id);
+          var replica = task == null ? "" : task.assignment().getReplica();
+          handOn(agent, replica::equals);
+          return replica;
+        });
     Thread.ofVirtual().name("volume-watcher").start(() -> watch(agent, changed));
   }
 

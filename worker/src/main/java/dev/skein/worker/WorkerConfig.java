@@ -19,7 +19,7 @@ import java.util.random.RandomGenerator;
 /// @param address where other nodes reach this node's tasks and mesh
 /// @param dataAddress where other nodes send the traffic of overlay networks
 /// @param everyAddress whether published ports are served on all addresses of the machine; false
-///     when other nodes share the machine
+///   when other nodes share the machine
 /// @param meshDescriptorsMax file descriptors for the clients of published ports
 /// @param directory where the worker keeps its journal and its tasks, absolute
 /// @param managers `host:port` of managers
@@ -28,7 +28,7 @@ import java.util.random.RandomGenerator;
 /// @param labels the engine's labels
 /// @param genericResources the node's resources besides CPU and memory
 /// @param programs directories where tasks of the process runtime find programs, after the system's
-///     own
+///   own
 /// @param reservedPorts the ports that are left to other programs
 /// @param dockerSocket when containers get the daemon's socket in place of Docker's
 /// @param allowPrivileged whether containers may be privileged or see the node's processes

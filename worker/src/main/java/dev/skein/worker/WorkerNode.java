@@ -229,11 +229,10 @@ public final class WorkerNode implements AutoCloseable {
     runtimes.machines().onChange(this::describeOnceTakenOver);
     networks.tunnelPort(tunnel::port);
     networks.onChange(this::describeOnceTakenOver);
-    tunnel.onChange(
-        () -> {
-          describeOnceTakenOver();
-          tunnelKey.update();
-        });
+    tunnel.onChange(() -> {
+      describeOnceTakenOver();
+      tunnelKey.update();
+    });
     volumes.onChange(this::describeOnceTakenOver);
     // Ports are tried again, and the HTTP proxy fails and recovers, between two tables.
     meter =
@@ -496,13 +495,11 @@ public final class WorkerNode implements AutoCloseable {
     for (var runtime : runtimes.all()) {
       sources.add(runtime.warnings());
     }
-    agent.tell(
-        present ->
-            present
-                .waitingForLeader()
-                .forEach(
-                    (id, why) ->
-                        sources.add(Map.of(id, List.of("it waits for a leader: " + why)))));
+    agent.tell(present ->
+        present
+            .waitingForLeader()
+            .forEach(
+                (id, why) -> sources.add(Map.of(id, List.of("it waits for a leader: " + why)))));
     for (var warnings : sources) {
       for (var warned : warnings.entrySet()) {
         var task = tasks.get(warned.getKey());

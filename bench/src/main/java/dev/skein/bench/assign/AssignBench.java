@@ -74,11 +74,10 @@ public final class AssignBench {
       try {
         bench.killLeader(figures);
       } finally {
-        figures.forEach(
-            (what, large) -> {
-              var before = small.getOrDefault(what, 0.0);
-              Figures.print(what, "%.1f; %.1f (%.1f x)".formatted(before, large, large / before));
-            });
+        figures.forEach((what, large) -> {
+          var before = small.getOrDefault(what, 0.0);
+          Figures.print(what, "%.1f; %.1f (%.1f x)".formatted(before, large, large / before));
+        });
       }
     }
     Figures.print("load at the end", Figures.load());

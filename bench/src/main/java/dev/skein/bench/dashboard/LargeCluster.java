@@ -83,10 +83,9 @@ final class LargeCluster implements AutoCloseable {
               .addAllFindings(findings);
       agent
           .leader()
-          .ifPresent(
-              leader -> {
-                var _ = CheckupGrpc.newFutureStub(leader).deliver(report.build());
-              });
+          .ifPresent(leader -> {
+            var _ = CheckupGrpc.newFutureStub(leader).deliver(report.build());
+          });
     }
   }
 

@@ -97,16 +97,15 @@ public final class MeshBench {
         load, "per s", "/ direct", "/ haproxy", "added p99 us", "cpu us");
     var direct = samples.getOrDefault(Route.DIRECT, List.of());
     var haproxy = samples.getOrDefault(Route.HAPROXY, List.of());
-    samples.forEach(
-        (route, own) ->
-            System.out.printf(
-                "  %-22s %9.0f %9.2f %10.2f %13.0f %8.1f%n",
-                route,
-                median(rounds, i -> own.get(i).rate()),
-                median(rounds, i -> own.get(i).rate() / direct.get(i).rate()),
-                median(rounds, i -> own.get(i).rate() / haproxy.get(i).rate()),
-                median(rounds, i -> own.get(i).p99Micros() - direct.get(i).p99Micros()),
-                median(rounds, i -> own.get(i).cpuMicros())));
+    samples.forEach((route, own) ->
+        System.out.printf(
+            "  %-22s %9.0f %9.2f %10.2f %13.0f %8.1f%n",
+            route,
+            median(rounds, i -> own.get(i).rate()),
+            median(rounds, i -> own.get(i).rate() / direct.get(i).rate()),
+            median(rounds, i -> own.get(i).rate() / haproxy.get(i).rate()),
+            median(rounds, i -> own.get(i).p99Micros() - direct.get(i).p99Micros()),
+            median(rounds, i -> own.get(i).cpuMicros())));
     var bare = samples.getOrDefault(Route.BARE_VXLAN, List.of());
     var across = samples.getOrDefault(Route.KERNEL_OTHER_NODE, List.of());
     System.out.printf(

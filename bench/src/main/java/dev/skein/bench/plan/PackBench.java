@@ -37,8 +37,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /// Measures the plan of a consolidation by usage on generated fleets: its time, and the nodes that
-/// it keeps against a lower bound. The real planners have placed the replicas. Times are
-/// processor time, which on an idle machine is at least the elapsed time.
+/// it keeps against a lower bound. The real planners have placed the replicas. Times are processor
+/// time, which on an idle machine is at least the elapsed time.
 ///
 /// Arguments: nodes (100), services (1,000), seeds (2).
 @RealTime
@@ -113,9 +113,8 @@ public final class PackBench {
       for (var group : VolumeGroup.allOn(state, node.getId())) {
         group
             .volumes()
-            .forEach(
-                name ->
-                    disk.addVolumesBuilder().setName(name).setBytes(random.nextLong(20L << 30)));
+            .forEach(name ->
+                disk.addVolumesBuilder().setName(name).setBytes(random.nextLong(20L << 30)));
       }
       disks.put(node.getId(), disk.build());
     }
@@ -218,14 +217,12 @@ public final class PackBench {
       ToDoubleFunction<Node> size,
       double own) {
     var sums =
-        hours(
-            hour ->
-                state.tasks().values().stream()
-                    .mapToDouble(
-                        task ->
-                            usage.applyAsDouble(
-                                Objects.requireNonNull(replicas.get(task.getServiceId())), hour))
-                    .sum());
+        hours(hour ->
+            state.tasks().values().stream()
+                .mapToDouble(task ->
+                    usage.applyAsDouble(
+                        Objects.requireNonNull(replicas.get(task.getServiceId())), hour))
+                .sum());
     var needed = MeasuredDemand.MARGIN * Arrays.stream(sums).max().orElseThrow();
     var kept = new DoubleSummaryStatistics();
     var order =

@@ -144,14 +144,13 @@ final class BareQemu implements AutoCloseable {
     Programs.output("qemu-img", "create", "-f", "qcow2", "-F", "qcow2", "-b", base, layer);
     var command =
         template.command().stream()
-            .map(
-                word ->
-                    word.replace("/run/", directory + "/")
-                        .replace("/dev/fdset/10", layer)
-                        .replace("/dev/fdset/11", base)
-                        .replace("/dev/fdset/12", template.seed().toString())
-                        .replace("/dev/fdset/3", directory + "/log")
-                        .replace("skguest0", tap));
+            .map(word ->
+                word.replace("/run/", directory + "/")
+                    .replace("/dev/fdset/10", layer)
+                    .replace("/dev/fdset/11", base)
+                    .replace("/dev/fdset/12", template.seed().toString())
+                    .replace("/dev/fdset/3", directory + "/log")
+                    .replace("skguest0", tap));
     var process = GuestClient.spawn(node.inside(), Stream.concat(command, more.stream()).toList());
     processes.add(process);
     var started = new Qemu(node, process, connect(process, directory), new LinkedBlockingQueue<>());

@@ -73,13 +73,12 @@ final class Database {
         throw new IOException("pgbench has ended: " + load.inputReader().readLine());
       }
       var down =
-          new FutureTask<>(
-              () -> {
-                load.waitFor();
-                var start = System.nanoTime();
-                awaitReady();
-                return (System.nanoTime() - start) / 1e9;
-              });
+          new FutureTask<>(() -> {
+            load.waitFor();
+            var start = System.nanoTime();
+            awaitReady();
+            return (System.nanoTime() - start) / 1e9;
+          });
       Thread.ofPlatform().daemon().start(down);
       outage.run();
       return down.get();

@@ -67,15 +67,14 @@ record Deployer(String program, SwarmUnderTest swarm, Workstation workstation) {
     var before = running(project);
     var begin = System.nanoTime();
     var returned = new CompletableFuture<Double>();
-    Thread.startVirtualThread(
-        () -> {
-          try {
-            commands.run();
-            returned.complete((System.nanoTime() - begin) / 1e6);
-          } catch (IOException | RuntimeException e) {
-            returned.completeExceptionally(e);
-          }
-        });
+    Thread.startVirtualThread(() -> {
+      try {
+        commands.run();
+        returned.complete((System.nanoTime() - begin) / 1e6);
+      } catch (IOException | RuntimeException e) {
+        returned.completeExceptionally(e);
+      }
+    });
     try (var client = swarm.nodes().getFirst().client()) {
       var running =
           Replicas.await(

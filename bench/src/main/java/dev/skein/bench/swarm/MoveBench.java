@@ -152,12 +152,11 @@ public record MoveBench(SwarmUnderTest swarm, MoveMethods movers, List<String> l
       Figures.print(
           "%s, %s link, move".formatted(what, link),
           "%.2f s; daemons' CPU %.2f s".formatted(own, Figures.median(cpu)));
-      plains.forEach(
-          (transport, times) ->
-              Figures.print(
-                  "%s, %s link, plain rsync, %s".formatted(what, link, transport),
-                  "%.2f s; %s"
-                      .formatted(Figures.median(times), ratio.apply(Figures.median(times), own))));
+      plains.forEach((transport, times) ->
+          Figures.print(
+              "%s, %s link, plain rsync, %s".formatted(what, link, transport),
+              "%.2f s; %s"
+                  .formatted(Figures.median(times), ratio.apply(Figures.median(times), own))));
     }
     movers.shape(false);
   }

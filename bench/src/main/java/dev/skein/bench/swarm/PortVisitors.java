@@ -29,16 +29,15 @@ final class PortVisitors implements AutoCloseable {
 
   PortVisitors(Namespace outside, List<DevNode> nodes, int port) {
     arrivals =
-        Thread.startVirtualThread(
-            () -> {
-              while (!closed) {
-                for (var node : nodes) {
-                  Thread.startVirtualThread(
-                      () -> visit(outside, new InetSocketAddress(node.address(), port)));
-                }
-                Wait.pauseUninterruptibly(INTERVAL);
-              }
-            });
+        Thread.startVirtualThread(() -> {
+          while (!closed) {
+            for (var node : nodes) {
+              Thread.startVirtualThread(
+                  () -> visit(outside, new InetSocketAddress(node.address(), port)));
+            }
+            Wait.pauseUninterruptibly(INTERVAL);
+          }
+        });
   }
 
   private void visit(Namespace outside, InetSocketAddress address) {

@@ -238,10 +238,8 @@ public final class StackBench {
           "%d MB, built to running, ms per GB".formatted(megabytes),
           List.of(pushAndDeploy(deployer, DOCKER, project, image) * 1000 / megabytes));
     }
-    growths.forEach(
-        (node, bytes) ->
-            rows.put(
-                "  peak anonymous memory added, " + node + ", MB", List.of(bytes.get() / 1e6)));
+    growths.forEach((node, bytes) ->
+        rows.put("  peak anonymous memory added, " + node + ", MB", List.of(bytes.get() / 1e6)));
     deployer.remove(project);
     return rows;
   }

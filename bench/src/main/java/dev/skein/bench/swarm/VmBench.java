@@ -258,22 +258,20 @@ public final class VmBench {
 
   /// Prints and forgets the samples.
   private void report(String prefix) {
-    rows.forEach(
-        (row, samples) -> {
-          var own = samples.getOrDefault(SKEIN, List.of());
-          var text = new StringBuilder(SKEIN + " " + spread(own));
-          samples.forEach(
-              (who, values) -> {
-                var ours = Figures.median(own);
-                var theirs = Figures.median(values);
-                if (!who.equals(SKEIN)) {
-                  text.append(
-                      "; %s %s: %.2f x, %+.0f"
-                          .formatted(who, spread(values), ours / theirs, ours - theirs));
-                }
-              });
-          Figures.print(prefix + row, text.toString());
-        });
+    rows.forEach((row, samples) -> {
+      var own = samples.getOrDefault(SKEIN, List.of());
+      var text = new StringBuilder(SKEIN + " " + spread(own));
+      samples.forEach((who, values) -> {
+        var ours = Figures.median(own);
+        var theirs = Figures.median(values);
+        if (!who.equals(SKEIN)) {
+          text.append(
+              "; %s %s: %.2f x, %+.0f"
+                  .formatted(who, spread(values), ours / theirs, ours - theirs));
+        }
+      });
+      Figures.print(prefix + row, text.toString());
+    });
     rows.clear();
   }
 

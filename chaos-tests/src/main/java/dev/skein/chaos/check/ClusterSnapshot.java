@@ -36,10 +36,9 @@ public record ClusterSnapshot(long nanos, List<ServiceView> services, List<TaskV
   /// @param state observed state, in Docker's spelling
   /// @param desired desired state, in Docker's spelling
   /// @param endpoints endpoints that no other task may have: `NODE:PORT/PROTOCOL` for a host port,
-  ///     else an address
+  ///   else an address
   /// @param yielding the tasks that may be wanted beside another: the one that this task replaces
-  ///     in
-  ///     a move, and this task itself if it was lost and has returned
+  ///   in a move, and this task itself if it was lost and has returned
   public record TaskView(
       String id,
       String service,

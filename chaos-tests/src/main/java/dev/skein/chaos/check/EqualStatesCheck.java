@@ -19,7 +19,7 @@ public final class EqualStatesCheck {
   /// Checks copies taken at any time.
   ///
   /// @param managers must all have been seen at one common index; otherwise the verdict is
-  ///     undecided
+  ///   undecided
   public static Verdict check(List<StateCopy> copies, Set<String> managers) {
     Map<Long, Map<String, String>> digests = new HashMap<>();
     var wrong = new ArrayList<String>();

@@ -168,9 +168,8 @@ public final class Linearizability {
       states.add(operation.expected());
     }
     return states.stream()
-        .allMatch(
-            state ->
-                new LinearizationSearch(window, stepsMax).from(state) == Result.NOT_LINEARIZABLE);
+        .allMatch(state ->
+            new LinearizationSearch(window, stepsMax).from(state) == Result.NOT_LINEARIZABLE);
   }
 
   /// Drops changes of unknown outcome that no other operation in the window refers to.

@@ -59,7 +59,7 @@ final class LinearizationSearch {
   /// Prepares a search.
   ///
   /// @param operations operations of one object; reads without an answer and operations known to
-  ///     have had no effect are ignored
+  ///   have had no effect are ignored
   LinearizationSearch(List<RecordedOperation> operations, long stepsMax) {
     var byCall = Comparator.comparingLong(RecordedOperation::invokedNanos);
     this.known =

@@ -50,7 +50,7 @@ public final class UniqueSlotsCheck {
   /// Starts without observations.
   ///
   /// @param overlapMax how long two tasks of a slot may run together: the time until a node counts
-  ///     as down, plus a task's grace period
+  ///   as down, plus a task's grace period
   public UniqueSlotsCheck(Duration overlapMax) {
     this.overlapMax = overlapMax;
   }

@@ -58,76 +58,71 @@ public final class ChaosCommands implements CommandProvider {
     return Leaf.of("FAULT", "Describe a fault, its options and how the cluster should react.")
         .words(FaultListing.names())
         .examples("skein chaos explain partition.in")
-        .does(
-            (context, arguments) -> {
-              var name = arguments.argument(0);
-              var fault =
-                  FaultCatalogue.find(name)
-                      .orElseThrow(
-                          () ->
-                              new UsageException(
-                                  "unknown fault \"%s\"; possible are %s"
-                                      .formatted(name, String.join(", ", FaultListing.names()))));
-              var out = context.out();
-              out.println(fault.name() + ": " + fault.summary());
-              out.println();
-              out.println(fault.explanation());
-              if (!fault.options().isEmpty()) {
-                out.println();
-                out.println("Options:");
-                var lines = new ArrayList<String>();
-                for (var option : fault.options()) {
-                  lines.add(
-                      "  %s\t%s%s"
-                          .formatted(
-                              option.name(),
-                              option.says(),
-                              option.byDefault().isEmpty()
-                                  ? ""
-                                  : " (default %s)".formatted(option.byDefault())));
-                }
-                out.print(Table.align(lines));
-              }
-              out.println();
-              out.println("In an experiment:");
-              out.println(FaultListing.example(fault));
-              ClusterSelector.present(context)
-                  .flatMap(fault::unsupported)
-                  .ifPresent(why -> out.println("\nNot possible here: " + why));
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          var name = arguments.argument(0);
+          var fault =
+              FaultCatalogue.find(name)
+                  .orElseThrow(() ->
+                      new UsageException(
+                          "unknown fault \"%s\"; possible are %s"
+                              .formatted(name, String.join(", ", FaultListing.names()))));
+          var out = context.out();
+          out.println(fault.name() + ": " + fault.summary());
+          out.println();
+          out.println(fault.explanation());
+          if (!fault.options().isEmpty()) {
+            out.println();
+            out.println("Options:");
+            var lines = new ArrayList<String>();
+            for (var option : fault.options()) {
+              lines.add(
+                  "  %s\t%s%s"
+                      .formatted(
+                          option.name(),
+                          option.says(),
+                          option.byDefault().isEmpty()
+                              ? ""
+                              : " (default %s)".formatted(option.byDefault())));
+            }
+            out.print(Table.align(lines));
+          }
+          out.println();
+          out.println("In an experiment:");
+          out.println(FaultListing.example(fault));
+          ClusterSelector.present(context)
+              .flatMap(fault::unsupported)
+              .ifPresent(why -> out.println("\nNot possible here: " + why));
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static Leaf status() {
     return Leaf.of(
             "", "Show the active faults in the local cluster, or in the cluster given by --host.")
         .examples("skein chaos status", "skein --host tcp://10.0.0.1:2376 chaos status")
-        .does(
-            (context, arguments) -> {
-              var lines = new ArrayList<>(List.of("FAULT\tNODE\tOPTIONS\tFOR\tUNDONE AT"));
-              var cluster = ClusterSelector.cluster(context);
-              ExperimentLock.holder(cluster.directory())
-                  .ifPresent(pid -> context.println("An experiment runs: process " + pid));
-              for (var found : ActiveFault.all(cluster)) {
-                var what = found.what();
-                lines.add(
-                    "%s\t%s\t%s\t%ds\t%s"
-                        .formatted(
-                            what.fault(),
-                            what.node(),
-                            what.options(),
-                            (context.now().toEpochMilli() - what.sinceMillis()) / 1_000,
-                            Instant.ofEpochMilli(what.untilMillis())
-                                .atZone(context.zone())
-                                .toLocalTime()
-                                .withNano(0)));
-              }
-              carried(context, cluster).forEach(lines::add);
-              context
-                  .out()
-                  .print(lines.size() == 1 ? "Nothing is in force.\n" : Table.align(lines));
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          var lines = new ArrayList<>(List.of("FAULT\tNODE\tOPTIONS\tFOR\tUNDONE AT"));
+          var cluster = ClusterSelector.cluster(context);
+          ExperimentLock.holder(cluster.directory())
+              .ifPresent(pid -> context.println("An experiment runs: process " + pid));
+          for (var found : ActiveFault.all(cluster)) {
+            var what = found.what();
+            lines.add(
+                "%s\t%s\t%s\t%ds\t%s"
+                    .formatted(
+                        what.fault(),
+                        what.node(),
+                        what.options(),
+                        (context.now().toEpochMilli() - what.sinceMillis()) / 1_000,
+                        Instant.ofEpochMilli(what.untilMillis())
+                            .atZone(context.zone())
+                            .toLocalTime()
+                            .withNano(0)));
+          }
+          carried(context, cluster).forEach(lines::add);
+          context.out().print(lines.size() == 1 ? "Nothing is in force.\n" : Table.align(lines));
+          return ExitCode.SUCCESS;
+        });
   }
 
   /// Services that experiments created in a named cluster, from any machine.
@@ -171,39 +166,38 @@ public final class ChaosCommands implements CommandProvider {
                 + " and remove the objects it created.")
         .flags(Flag.bool("all", "Stop all faults (required)"))
         .examples("skein chaos stop --all", "skein --host tcp://10.0.0.1:2376 chaos stop --all")
-        .does(
-            (context, arguments) -> {
-              if (!arguments.is("all")) {
-                throw new UsageException("say --all: everything in force is ended");
-              }
-              var cluster = ClusterSelector.cluster(context);
-              if (ExperimentLock.interrupt(cluster.directory(), UNDO_WITHIN)) {
-                context.println("The experiment that ran has been ended.");
-              }
-              var code = ExitCode.SUCCESS;
-              var ended = 0;
-              for (var found : ActiveFault.all(cluster)) {
-                var label = found.what().fault() + " at " + found.what().node();
-                if (found.end(UNDO_WITHIN)) {
-                  ended++;
-                  context.println("ended " + label);
-                } else {
-                  context.err().println("%s does not end; see its log".formatted(label));
-                  code = ExitCode.FAILURE;
-                }
-              }
-              var made = made(context, cluster);
-              for (var service : made) {
-                cluster.remove(Json.text(service, "ID"));
-              }
-              if (!made.isEmpty()) {
-                context.println(
-                    "removed %s of experiments".formatted(UserText.count(made.size(), "service")));
-              }
-              if (ended == 0 && made.isEmpty() && code == ExitCode.SUCCESS) {
-                context.println("Nothing is in force.");
-              }
-              return code;
-            });
+        .does((context, arguments) -> {
+          if (!arguments.is("all")) {
+            throw new UsageException("say --all: everything in force is ended");
+          }
+          var cluster = ClusterSelector.cluster(context);
+          if (ExperimentLock.interrupt(cluster.directory(), UNDO_WITHIN)) {
+            context.println("The experiment that ran has been ended.");
+          }
+          var code = ExitCode.SUCCESS;
+          var ended = 0;
+          for (var found : ActiveFault.all(cluster)) {
+            var label = found.what().fault() + " at " + found.what().node();
+            if (found.end(UNDO_WITHIN)) {
+              ended++;
+              context.println("ended " + label);
+            } else {
+              context.err().println("%s does not end; see its log".formatted(label));
+              code = ExitCode.FAILURE;
+            }
+          }
+          var made = made(context, cluster);
+          for (var service : made) {
+            cluster.remove(Json.text(service, "ID"));
+          }
+          if (!made.isEmpty()) {
+            context.println(
+                "removed %s of experiments".formatted(UserText.count(made.size(), "service")));
+          }
+          if (ended == 0 && made.isEmpty() && code == ExitCode.SUCCESS) {
+            context.println("Nothing is in force.");
+          }
+          return code;
+        });
   }
 }

@@ -34,13 +34,12 @@ final class ClusterSelector {
               + " and use the default context");
     }
     return local(context)
-        .orElseThrow(
-            () ->
-                new FailureException(
-                    "there is no local cluster to experiment with; start one: skein dev up, or as"
-                        + " root with a network and a disk for each node: skein dev up --isolated."
-                        + " To run a drill or an experiment on servers, name a manager with"
-                        + " --host"));
+        .orElseThrow(() ->
+            new FailureException(
+                "there is no local cluster to experiment with; start one: skein dev up, or as"
+                    + " root with a network and a disk for each node: skein dev up --isolated."
+                    + " To run a drill or an experiment on servers, name a manager with"
+                    + " --host"));
   }
 
   private static Optional<Lab> local(CommandContext context) throws IOException {

@@ -31,47 +31,43 @@ final class DoctorCommand {
                 + " support, and show what to install for the others. With --host, check the"
                 + " nodes of that cluster.")
         .examples("skein chaos doctor", "skein --host tcp://10.0.0.1:2376 chaos doctor")
-        .does(
-            (context, arguments) -> {
-              if (!ClusterSelector.isNamed(context)) {
-                machine(context);
-                context.out().println();
-              }
-              var found = ClusterSelector.present(context);
-              if (found.isEmpty()) {
-                context.println(
-                    "There is no local cluster; start one to see which faults it allows:");
-                context.println("    skein dev up" + (context.root() ? " --isolated" : ""));
-                return ExitCode.SUCCESS;
-              }
-              var cluster = found.get();
-              context.println(
-                  "%s: %s"
-                      .formatted(
-                          ClusterSelector.isNamed(context) ? "The cluster" : "The local cluster",
-                          cluster.nodes().stream()
-                              .map(ChaosNode::name)
-                              .collect(Collectors.joining(", "))));
-              var supported = new ArrayList<String>();
-              var missing = new TreeMap<String, List<String>>();
-              for (var fault : FaultCatalogue.all()) {
-                var why = fault.unsupported(cluster);
-                if (why.isPresent()) {
-                  missing.computeIfAbsent(why.get(), _ -> new ArrayList<>()).add(fault.name());
-                } else {
-                  supported.add(fault.name());
-                }
-              }
-              context.println("  possible: " + String.join(", ", supported));
-              missing.forEach(
-                  (why, faults) ->
-                      context.println(
-                          "  not: %s\n       %s".formatted(String.join(", ", faults), why)));
-              for (var node : cluster.nodes()) {
-                node.forbidden().ifPresent(why -> context.println("  not: " + why));
-              }
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          if (!ClusterSelector.isNamed(context)) {
+            machine(context);
+            context.out().println();
+          }
+          var found = ClusterSelector.present(context);
+          if (found.isEmpty()) {
+            context.println("There is no local cluster; start one to see which faults it allows:");
+            context.println("    skein dev up" + (context.root() ? " --isolated" : ""));
+            return ExitCode.SUCCESS;
+          }
+          var cluster = found.get();
+          context.println(
+              "%s: %s"
+                  .formatted(
+                      ClusterSelector.isNamed(context) ? "The cluster" : "The local cluster",
+                      cluster.nodes().stream()
+                          .map(ChaosNode::name)
+                          .collect(Collectors.joining(", "))));
+          var supported = new ArrayList<String>();
+          var missing = new TreeMap<String, List<String>>();
+          for (var fault : FaultCatalogue.all()) {
+            var why = fault.unsupported(cluster);
+            if (why.isPresent()) {
+              missing.computeIfAbsent(why.get(), _ -> new ArrayList<>()).add(fault.name());
+            } else {
+              supported.add(fault.name());
+            }
+          }
+          context.println("  possible: " + String.join(", ", supported));
+          missing.forEach((why, faults) ->
+              context.println("  not: %s\n       %s".formatted(String.join(", ", faults), why)));
+          for (var node : cluster.nodes()) {
+            node.forbidden().ifPresent(why -> context.println("  not: " + why));
+          }
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static void machine(CommandContext context) throws IOException {

@@ -61,17 +61,16 @@ final class ExerciseCommands {
             Flag.string("format", "string", "Output format: table, json, raw or a template"),
             Flag.bool("quiet", 'q', "Print only names"))
         .examples("skein chaos exercise list")
-        .does(
-            (context, arguments) -> {
-              var scores = new ExerciseAttempt(ClusterSelector.directory(context)).scores();
-              var listing =
-                  new Listing<Exercise>("{{.Name}}\t{{.Cluster}}\t{{.Best}}\t{{.Title}}", "Name")
-                      .field("Name", "EXERCISE", Exercise::name)
-                      .field("Cluster", exercise -> exercise.isolated() ? "isolated" : "any")
-                      .field("Best", exercise -> best(scores, exercise))
-                      .field("Title", Exercise::title);
-              return ListingFlags.print(context, arguments, listing.addAll(ExerciseReader.all()));
-            });
+        .does((context, arguments) -> {
+          var scores = new ExerciseAttempt(ClusterSelector.directory(context)).scores();
+          var listing =
+              new Listing<Exercise>("{{.Name}}\t{{.Cluster}}\t{{.Best}}\t{{.Title}}", "Name")
+                  .field("Name", "EXERCISE", Exercise::name)
+                  .field("Cluster", exercise -> exercise.isolated() ? "isolated" : "any")
+                  .field("Best", exercise -> best(scores, exercise))
+                  .field("Title", Exercise::title);
+          return ListingFlags.print(context, arguments, listing.addAll(ExerciseReader.all()));
+        });
   }
 
   private static String best(List<ExerciseAttempt.Scored> scores, Exercise exercise) {
@@ -109,35 +108,34 @@ final class ExerciseCommands {
         .flags(SEED)
         .examples(
             "skein chaos exercise start leader-dies", "skein chaos exercise start ./mine.yaml")
-        .does(
-            (context, arguments) -> {
-              var exercise = find(arguments.argument(0));
-              var lab = ClusterSelector.of(context);
-              var obstacle = exercise.obstacle(lab.nodes().stream().allMatch(LabNode::isIsolated));
-              if (obstacle.isPresent()) {
-                throw new FailureException(obstacle.get());
-              }
-              var attempt = new ExerciseAttempt(ClusterSelector.directory(context));
-              if (ExperimentLock.holder(ClusterSelector.directory(context)).isPresent()) {
-                throw new FailureException(
-                    "an experiment or exercise is under way: skein chaos status");
-              }
-              var seed = arguments.number("seed", context.now().toEpochMilli() % 1_000_000);
-              context.println("Preparing the cluster...");
-              context.out().flush();
-              requireHealthy(lab);
-              var victim =
-                  exercise
-                      .plot()
-                      .prepare(new ExerciseContext(lab, seed, "", () -> 0), exercise.isolated());
-              var now = context.now().toEpochMilli();
-              attempt.begin(new Begun(exercise.name(), exercise.source(), seed, now, victim));
-              MonitorProcess.start(lab, attempt.directory());
-              var told = task(exercise, victim, lab);
-              attempt.tell(told);
-              show(context, told);
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          var exercise = find(arguments.argument(0));
+          var lab = ClusterSelector.of(context);
+          var obstacle = exercise.obstacle(lab.nodes().stream().allMatch(LabNode::isIsolated));
+          if (obstacle.isPresent()) {
+            throw new FailureException(obstacle.get());
+          }
+          var attempt = new ExerciseAttempt(ClusterSelector.directory(context));
+          if (ExperimentLock.holder(ClusterSelector.directory(context)).isPresent()) {
+            throw new FailureException(
+                "an experiment or exercise is under way: skein chaos status");
+          }
+          var seed = arguments.number("seed", context.now().toEpochMilli() % 1_000_000);
+          context.println("Preparing the cluster...");
+          context.out().flush();
+          requireHealthy(lab);
+          var victim =
+              exercise
+                  .plot()
+                  .prepare(new ExerciseContext(lab, seed, "", () -> 0), exercise.isolated());
+          var now = context.now().toEpochMilli();
+          attempt.begin(new Begun(exercise.name(), exercise.source(), seed, now, victim));
+          MonitorProcess.start(lab, attempt.directory());
+          var told = task(exercise, victim, lab);
+          attempt.tell(told);
+          show(context, told);
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static void requireHealthy(Lab lab) throws FailureException {
@@ -189,18 +187,17 @@ final class ExerciseCommands {
   private static Leaf hint() {
     return Leaf.of("", "Show the next hint for the current exercise. Hints cost no points.")
         .examples("skein chaos exercise hint")
-        .does(
-            (context, arguments) -> {
-              var attempt = new ExerciseAttempt(ClusterSelector.directory(context));
-              var hints = of(attempt.require()).hints();
-              var given = attempt.nextHint();
-              context.println(
-                  given < hints.size()
-                      ? "%d of %d: %s".formatted(given + 1, hints.size(), hints.get(given))
-                      : "There are no more hints; ask a colleague, or: skein chaos exercise"
-                          + " submit --give-up");
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          var attempt = new ExerciseAttempt(ClusterSelector.directory(context));
+          var hints = of(attempt.require()).hints();
+          var given = attempt.nextHint();
+          context.println(
+              given < hints.size()
+                  ? "%d of %d: %s".formatted(given + 1, hints.size(), hints.get(given))
+                  : "There are no more hints; ask a colleague, or: skein chaos exercise"
+                      + " submit --give-up");
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static Leaf score() {
@@ -209,19 +206,18 @@ final class ExerciseCommands {
             Flag.string("format", "string", "Output format: table, json, raw or a template"),
             Flag.bool("quiet", 'q', "Print only the points"))
         .examples("skein chaos exercise score", "skein chaos exercise score --format json")
-        .does(
-            (context, arguments) -> {
-              var listing =
-                  new Listing<ExerciseAttempt.Scored>(
-                          "{{.Exercise}}\t{{.Points}}\t{{.Parts}}\t{{.At}}", "Points")
-                      .field("Exercise", ExerciseAttempt.Scored::exercise)
-                      .field("Points", ExerciseAttempt.Scored::total)
-                      .field("Parts", ExerciseCommands::parts)
-                      .field("Seed", ExerciseAttempt.Scored::seed)
-                      .field("At", scored -> Instant.ofEpochMilli(scored.atMillis()).toString())
-                      .addAll(new ExerciseAttempt(ClusterSelector.directory(context)).scores());
-              return ListingFlags.print(context, arguments, listing);
-            });
+        .does((context, arguments) -> {
+          var listing =
+              new Listing<ExerciseAttempt.Scored>(
+                      "{{.Exercise}}\t{{.Points}}\t{{.Parts}}\t{{.At}}", "Points")
+                  .field("Exercise", ExerciseAttempt.Scored::exercise)
+                  .field("Points", ExerciseAttempt.Scored::total)
+                  .field("Parts", ExerciseCommands::parts)
+                  .field("Seed", ExerciseAttempt.Scored::seed)
+                  .field("At", scored -> Instant.ofEpochMilli(scored.atMillis()).toString())
+                  .addAll(new ExerciseAttempt(ClusterSelector.directory(context)).scores());
+          return ListingFlags.print(context, arguments, listing);
+        });
   }
 
   private static String parts(ExerciseAttempt.Scored scored) {
@@ -235,29 +231,28 @@ final class ExerciseCommands {
             "",
             "Simulate the clients and the failure of the current exercise. 'start' runs"
                 + " this command for you.")
-        .does(
-            (context, arguments) -> {
-              var directory = ClusterSelector.directory(context);
-              var attempt = new ExerciseAttempt(directory);
-              var begun = attempt.require();
-              context.interrupts().arm();
-              try (var _ = ExperimentLock.take(directory)) {
-                new ExerciseMonitor(
-                        ClusterSelector.of(context),
-                        attempt,
-                        begun,
-                        of(begun),
-                        context.interrupts(),
-                        context::nanoTime,
-                        context::now)
-                    .run();
-              } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-              } catch (IOException e) {
-                context.err().println(e.getMessage());
-                return ExitCode.FAILURE;
-              }
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          var directory = ClusterSelector.directory(context);
+          var attempt = new ExerciseAttempt(directory);
+          var begun = attempt.require();
+          context.interrupts().arm();
+          try (var _ = ExperimentLock.take(directory)) {
+            new ExerciseMonitor(
+                    ClusterSelector.of(context),
+                    attempt,
+                    begun,
+                    of(begun),
+                    context.interrupts(),
+                    context::nanoTime,
+                    context::now)
+                .run();
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+          } catch (IOException e) {
+            context.err().println(e.getMessage());
+            return ExitCode.FAILURE;
+          }
+          return ExitCode.SUCCESS;
+        });
   }
 }

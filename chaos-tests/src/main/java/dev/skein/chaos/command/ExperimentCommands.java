@@ -38,25 +38,24 @@ final class ExperimentCommands {
     return Leaf.of("FILE [FILE...]", "Validate experiment files. No cluster is needed.")
         .arguments(1, 100)
         .examples("skein chaos lint leader-dies.yaml")
-        .does(
-            (context, arguments) -> {
-              var code = ExitCode.SUCCESS;
-              for (var file : arguments.positional()) {
-                var experiment = read(context, file);
-                if (experiment == null) {
-                  code = ExitCode.FAILURE;
-                } else {
-                  context.println(
-                      "%s: good: \"%s\", %s in %s"
-                          .formatted(
-                              file,
-                              experiment.title(),
-                              UserText.count(experiment.method().size(), "step"),
-                              TimeFormat.of(experiment.length())));
-                }
-              }
-              return code;
-            });
+        .does((context, arguments) -> {
+          var code = ExitCode.SUCCESS;
+          for (var file : arguments.positional()) {
+            var experiment = read(context, file);
+            if (experiment == null) {
+              code = ExitCode.FAILURE;
+            } else {
+              context.println(
+                  "%s: good: \"%s\", %s in %s"
+                      .formatted(
+                          file,
+                          experiment.title(),
+                          UserText.count(experiment.method().size(), "step"),
+                          TimeFormat.of(experiment.length())));
+            }
+          }
+          return code;
+        });
   }
 
   /// Reads an experiment. Returns null after printing the file's problems.
@@ -177,30 +176,28 @@ final class ExperimentCommands {
             "skein chaos report",
             "skein chaos report 20260102-150405-leader-dies",
             "skein chaos report --html report.html 20260102-150405-leader-dies")
-        .does(
-            (context, arguments) -> {
-              var store = new ExperimentStore(ClusterSelector.directory(context));
-              var file = RunCommands.reportFile(arguments.text("html"));
-              if (arguments.positional().isEmpty()) {
-                if (file != null) {
-                  throw new UsageException("--html shows one run: name it");
-                }
-                return list(context, arguments, store);
-              }
-              var run = store.read(arguments.argument(0));
-              if (file != null) {
-                Files.writeString(file, ReportPage.of(run));
-                context.println("The report: " + file);
-                return ExitCode.SUCCESS;
-              }
-              context.println("%s (seed %d)".formatted(run.title(), run.seed()));
-              for (var line : run.lines()) {
-                context.println(
-                    "%8s  %s".formatted(TimeFormat.since(line.atMillis()), line.text()));
-              }
-              RunCommands.conclude(context, run);
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          var store = new ExperimentStore(ClusterSelector.directory(context));
+          var file = RunCommands.reportFile(arguments.text("html"));
+          if (arguments.positional().isEmpty()) {
+            if (file != null) {
+              throw new UsageException("--html shows one run: name it");
+            }
+            return list(context, arguments, store);
+          }
+          var run = store.read(arguments.argument(0));
+          if (file != null) {
+            Files.writeString(file, ReportPage.of(run));
+            context.println("The report: " + file);
+            return ExitCode.SUCCESS;
+          }
+          context.println("%s (seed %d)".formatted(run.title(), run.seed()));
+          for (var line : run.lines()) {
+            context.println("%8s  %s".formatted(TimeFormat.since(line.atMillis()), line.text()));
+          }
+          RunCommands.conclude(context, run);
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static int list(CommandContext context, Arguments arguments, ExperimentStore store)

@@ -20,28 +20,25 @@ final class FaultListing {
             Flag.string("format", "string", "Output format: table, json, raw or a template"),
             Flag.bool("quiet", 'q', "Print only names"))
         .examples("skein chaos list", "skein chaos list --format '{{.Name}}: {{.Summary}}'")
-        .does(
-            (context, arguments) -> {
-              var lab = ClusterSelector.present(context);
-              var missing = new HashMap<String, String>();
-              for (var fault : FaultCatalogue.all()) {
-                lab.flatMap(fault::unsupported).ifPresent(why -> missing.put(fault.name(), why));
-              }
-              var listing =
-                  new Listing<Fault>("{{.Name}}\t{{.Supported}}\t{{.Summary}}", "Name")
-                      .field("Name", "FAULT", Fault::name)
-                      .field(
-                          "Supported",
-                          "HERE",
-                          fault ->
-                              lab.isEmpty()
-                                  ? "?"
-                                  : missing.containsKey(fault.name()) ? "no" : "yes")
-                      .field("Summary", "WHAT HAPPENS", Fault::summary)
-                      .field("Lasting", Fault::lasting)
-                      .field("Missing", fault -> missing.getOrDefault(fault.name(), ""));
-              return ListingFlags.print(context, arguments, listing.addAll(FaultCatalogue.all()));
-            });
+        .does((context, arguments) -> {
+          var lab = ClusterSelector.present(context);
+          var missing = new HashMap<String, String>();
+          for (var fault : FaultCatalogue.all()) {
+            lab.flatMap(fault::unsupported).ifPresent(why -> missing.put(fault.name(), why));
+          }
+          var listing =
+              new Listing<Fault>("{{.Name}}\t{{.Supported}}\t{{.Summary}}", "Name")
+                  .field("Name", "FAULT", Fault::name)
+                  .field(
+                      "Supported",
+                      "HERE",
+                      fault ->
+                          lab.isEmpty() ? "?" : missing.containsKey(fault.name()) ? "no" : "yes")
+                  .field("Summary", "WHAT HAPPENS", Fault::summary)
+                  .field("Lasting", Fault::lasting)
+                  .field("Missing", fault -> missing.getOrDefault(fault.name(), ""));
+          return ListingFlags.print(context, arguments, listing.addAll(FaultCatalogue.all()));
+        });
   }
 
   static String[] names() {

@@ -58,22 +58,21 @@ final class SubmitCommand {
             "skein chaos exercise submit --predict 3",
             "skein chaos exercise submit --diagnosis m2",
             "skein chaos exercise submit --give-up")
-        .does(
-            (context, arguments) -> {
-              var attempt = new ExerciseAttempt(ClusterSelector.directory(context));
-              var begun = attempt.require();
-              var prediction = arguments.get("predict", Double.class);
-              if (prediction != null) {
-                if (attempt.seen().struckMillis() > 0) {
-                  throw new FailureException(
-                      "the trouble has begun already: too late for a prediction");
-                }
-                attempt.predict(prediction);
-                context.println("Written down. Now watch the cluster.");
-                return ExitCode.SUCCESS;
-              }
-              return submit(context, arguments, attempt, begun);
-            });
+        .does((context, arguments) -> {
+          var attempt = new ExerciseAttempt(ClusterSelector.directory(context));
+          var begun = attempt.require();
+          var prediction = arguments.get("predict", Double.class);
+          if (prediction != null) {
+            if (attempt.seen().struckMillis() > 0) {
+              throw new FailureException(
+                  "the trouble has begun already: too late for a prediction");
+            }
+            attempt.predict(prediction);
+            context.println("Written down. Now watch the cluster.");
+            return ExitCode.SUCCESS;
+          }
+          return submit(context, arguments, attempt, begun);
+        });
   }
 
   private static int submit(
@@ -191,10 +190,9 @@ final class SubmitCommand {
     out.print(
         Table.align(
             score.parts().stream()
-                .map(
-                    part ->
-                        "  %s\t%d of %d\t%s"
-                            .formatted(part.what(), part.points(), part.of(), part.why()))
+                .map(part ->
+                    "  %s\t%d of %d\t%s"
+                        .formatted(part.what(), part.points(), part.of(), part.why()))
                 .toList()));
     out.println();
     if (!seen.victim().isEmpty()) {

@@ -40,9 +40,8 @@ public record DerivedProbes(List<AppProbe> probes, List<String> warnings) {
         // Clients choose among the members' addresses, so one that fails shows no outage.
         var hasAlternatives =
             stack.peersOf(name).stream()
-                .anyMatch(
-                    peer ->
-                        !ProbeCandidates.of(peer, routes.getRoutesList()).entrances().isEmpty());
+                .anyMatch(peer ->
+                    !ProbeCandidates.of(peer, routes.getRoutesList()).entrances().isEmpty());
         probes.addAll(trial.of(name, hasAlternatives ? candidates.withoutEntrances() : candidates));
       }
     }

@@ -204,10 +204,8 @@ public final class Drill {
         : stage.traffic().streams().stream()
             .filter(stream -> !stream.isCalibrated())
             .findFirst()
-            .map(
-                stream ->
-                    "the rate of %s is not calibrated yet (--rate sets one)"
-                        .formatted(stream.label()))
+            .map(stream ->
+                "the rate of %s is not calibrated yet (--rate sets one)".formatted(stream.label()))
             .orElse("");
   }
 

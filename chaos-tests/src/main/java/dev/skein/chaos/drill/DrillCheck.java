@@ -87,12 +87,11 @@ record DrillCheck(Optional<Duration> outageMax, ProbeCoverage coverage) {
     return seen.outages().stream()
         .filter(each -> failsOften(each, seen.length()))
         .findFirst()
-        .map(
-            it ->
-                new Finding(
-                    Verdict.BAD,
-                    "%s to %s failed: %s"
-                        .formatted(UserText.count(it.failed(), "request"), it.probe(), it.why())))
+        .map(it ->
+            new Finding(
+                Verdict.BAD,
+                "%s to %s failed: %s"
+                    .formatted(UserText.count(it.failed(), "request"), it.probe(), it.why())))
         .orElseGet(() -> goodIfMeasured(seen));
   }
 

@@ -20,7 +20,7 @@ public record DrillPlan(List<Step> steps) {
   /// One fault.
   ///
   /// @param node the name of a node that only has tasks of global services, which never move;
-  ///     otherwise empty
+  ///   otherwise empty
   record Step(int number, DrillFault fault, TargetSelector target, String node) {}
 
   /// Plans the drill of a stack as it runs now.

@@ -29,11 +29,9 @@ public record DrillSettings(
     var resolution = interval.multipliedBy(2);
     return outageMax
         .filter(max -> max.compareTo(resolution) < 0 && resolution.compareTo(Outage.GAP_MIN) > 0)
-        .map(
-            max ->
-                ("warning: at this rate, %s can miss or underestimate an outage of up to %s,"
-                        + " which is more than --max-outage %s")
-                    .formatted(
-                        probe, TimeFormat.seconds(resolution.toMillis()), TimeFormat.of(max)));
+        .map(max ->
+            ("warning: at this rate, %s can miss or underestimate an outage of up to %s,"
+                    + " which is more than --max-outage %s")
+                .formatted(probe, TimeFormat.seconds(resolution.toMillis()), TimeFormat.of(max)));
   }
 }

@@ -43,11 +43,8 @@ public final class PlanFile {
     text.append("workload: {clients: 1, rate: 2/s, services: 0}\n");
     text.append("steadyState:\n");
     probes.stream()
-        .<AppProbe>flatMap(
-            probe ->
-                probe instanceof CommandProbe command
-                    ? command.members().stream()
-                    : Stream.of(probe))
+        .<AppProbe>flatMap(probe ->
+            probe instanceof CommandProbe command ? command.members().stream() : Stream.of(probe))
         .forEach(probe -> text.append("  - ").append(FLOW.dumpToString(fields(probe))));
     text.append("method:\n");
     var at = Duration.ZERO;

@@ -128,14 +128,13 @@ record ProbeTrial(ChaosCluster cluster, ProbeClient client, List<String> warning
             .orElseThrow();
     var same = new ArrayList<String>();
     var others = new LinkedHashMap<String, Reply>();
-    replies.forEach(
-        (node, reply) -> {
-          if (isAnswer(probe, reply) && reply.status() == status) {
-            same.add(node);
-          } else {
-            others.put(node, reply);
-          }
-        });
+    replies.forEach((node, reply) -> {
+      if (isAnswer(probe, reply) && reply.status() == status) {
+        same.add(node);
+      } else {
+        others.put(node, reply);
+      }
+    });
     if (!others.isEmpty()) {
       warnings.add(
           "%s does not answer through %s (%s), so only the other nodes get visitors."

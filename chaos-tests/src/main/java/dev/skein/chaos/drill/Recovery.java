@@ -48,10 +48,9 @@ record Recovery(
   private static Set<String> wellNodes(Stage stage) throws IOException {
     return stage.cluster().list("/nodes").asList().stream()
         .filter(node -> Json.text(node, "Status.State").equals("ready"))
-        .filter(
-            node ->
-                Json.at(node, "ManagerStatus") == null
-                    || Json.text(node, "ManagerStatus.Reachability").equals("reachable"))
+        .filter(node ->
+            Json.at(node, "ManagerStatus") == null
+                || Json.text(node, "ManagerStatus.Reachability").equals("reachable"))
         .map(node -> Json.text(node, "Description.Hostname"))
         .collect(Collectors.toSet());
   }

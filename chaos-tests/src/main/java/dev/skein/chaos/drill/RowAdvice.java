@@ -52,11 +52,10 @@ record RowAdvice(List<Fix> fixes, List<String> sentences) {
     var untold = seen.needsPerson() && seen.told().isEmpty();
     var points =
         seen.weakPoints().stream()
-            .filter(
-                point ->
-                    failed.contains(point.service())
-                        ? mends(seen, point, coverage)
-                        : untold && point.kind().equals("no-alerts"))
+            .filter(point ->
+                failed.contains(point.service())
+                    ? mends(seen, point, coverage)
+                    : untold && point.kind().equals("no-alerts"))
             .map(point -> point.provided(doubt(seen, coverage, point.service())))
             .toList();
     var sentences = new ArrayList<String>();
@@ -123,10 +122,9 @@ record RowAdvice(List<Fix> fixes, List<String> sentences) {
   private static List<String> probed(Measurement seen, ProbeCoverage coverage) {
     return coverage.stack().services().stream()
         .map(service -> service.getSpec().getName())
-        .filter(
-            service ->
-                seen.outages().stream()
-                    .anyMatch(it -> hasSuffered(it) && coverage.reaches(it.probe(), service)))
+        .filter(service ->
+            seen.outages().stream()
+                .anyMatch(it -> hasSuffered(it) && coverage.reaches(it.probe(), service)))
         .toList();
   }
 

@@ -117,11 +117,10 @@ public final class ExerciseAttempt {
   /// @throws FailureException if there is none
   public Begun require() throws IOException {
     return read(BEGUN, Begun.class)
-        .orElseThrow(
-            () ->
-                new FailureException(
-                    "no exercise is under way; see: skein chaos exercise list, then: skein chaos"
-                        + " exercise start NAME"));
+        .orElseThrow(() ->
+            new FailureException(
+                "no exercise is under way; see: skein chaos exercise list, then: skein chaos"
+                    + " exercise start NAME"));
   }
 
   /// Whether an exercise has begun and was not submitted.

@@ -116,12 +116,11 @@ public final class ExerciseContext {
   /// Rolls out a release of the shop that runs a shell's line. Failures don't stop the update.
   void release(int replicas, String line) throws IOException {
     var spec = shop(replicas, List.of("sh", "-c", line), "continue");
-    lab.ask(
-        client -> {
-          var now = client.object("/services/" + SHOP);
-          var version = Json.number(now, "Version.Index", 0);
-          return client.post("/services/%s/update?version=%d".formatted(SHOP, version), spec);
-        });
+    lab.ask(client -> {
+      var now = client.object("/services/" + SHOP);
+      var version = Json.number(now, "Version.Index", 0);
+      return client.post("/services/%s/update?version=%d".formatted(SHOP, version), spec);
+    });
   }
 
   /// Injects a fault that lasts until the exercise is over.

@@ -163,16 +163,15 @@ public final class ExerciseMonitor {
     attempt.seen(seen);
     return Thread.ofPlatform()
         .name("trouble")
-        .start(
-            () -> {
-              try {
-                exercise.plot().strike(scene);
-              } catch (IOException e) {
-                failure = String.valueOf(e.getMessage());
-              } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-              }
-            });
+        .start(() -> {
+          try {
+            exercise.plot().strike(scene);
+          } catch (IOException e) {
+            failure = String.valueOf(e.getMessage());
+          } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+          }
+        });
   }
 
   private void look(MeshProbe mesh) throws IOException {

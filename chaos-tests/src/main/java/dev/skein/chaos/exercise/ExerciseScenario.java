@@ -40,7 +40,7 @@ public record ExerciseScenario(
   /// Opens the shop, and returns the affected node's name; empty if there is none.
   ///
   /// @param isolated whether the exercise needs isolated nodes, and so can't do without its
-  ///     database
+  ///   database
   public String prepare(ExerciseContext scene, boolean isolated) throws IOException {
     var lab = scene.lab();
     if (managers > 0 && lab.managers().size() != managers) {

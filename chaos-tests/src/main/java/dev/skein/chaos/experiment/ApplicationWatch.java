@@ -28,12 +28,11 @@ public final class ApplicationWatch {
   private static Lane lane(Outage outage, Duration interval, ExperimentJournal journal) {
     var gaps =
         outage.gaps().stream()
-            .map(
-                gap ->
-                    new Span(
-                        journal.millisOf(gap.fromNanos()),
-                        journal.millisOf(gap.untilNanos()),
-                        "no answer for " + TimeFormat.seconds(gap.length().toMillis())))
+            .map(gap ->
+                new Span(
+                    journal.millisOf(gap.fromNanos()),
+                    journal.millisOf(gap.untilNanos()),
+                    "no answer for " + TimeFormat.seconds(gap.length().toMillis())))
             .toList();
     return new Lane(
         outage.probe(),

@@ -11,7 +11,7 @@ import java.util.Objects;
 /// @param acknowledged number of acknowledged operations
 /// @param writeGapMillis longest time without an acknowledged write
 /// @param recoveredMillis time from the end of the last fault until the cluster was healthy; -1 if
-///     it was not
+///   it was not
 /// @param visitors one lane for each probe of the application
 /// @param costs the rows of a drill; empty for an experiment
 public record ExperimentRecord(

@@ -273,9 +273,8 @@ public final class ExperimentRun {
           .filter(verdict -> verdict.check().equals(check.verdict()))
           .findFirst()
           .map(ExperimentRun::judged)
-          .map(
-              judged ->
-                  check == FinalCheck.SLOTS_UNIQUE ? limited(judged, watching.tasks()) : judged)
+          .map(judged ->
+              check == FinalCheck.SLOTS_UNIQUE ? limited(judged, watching.tasks()) : judged)
           .or(() -> converged(check))
           .ifPresent(verdicts::add);
     }

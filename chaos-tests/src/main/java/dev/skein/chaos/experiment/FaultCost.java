@@ -18,8 +18,8 @@ import java.util.Objects;
 /// @param compose the lines of a Compose file that would mend the row
 /// @param advice sentences on those lines, or in their place
 /// @param fixes the same lines, grouped with their services and conditions
-/// @param clientsNotMeasured the services that the fault hit, and that no probe used as a
-///     client does throughout it
+/// @param clientsNotMeasured the services that the fault hit, and that no probe used as a client
+///   does throughout it
 /// @param precisionMillis the longest time between two requests of a probe; 0 if unknown
 public record FaultCost(
     int number,

@@ -192,12 +192,8 @@ public final class YamlField {
   public <T> Optional<T> choice(Map<String, T> words) {
     var given =
         text(60)
-            .map(
-                word ->
-                    words.keySet().stream()
-                        .filter(word::equalsIgnoreCase)
-                        .findFirst()
-                        .orElse(word));
+            .map(word ->
+                words.keySet().stream().filter(word::equalsIgnoreCase).findFirst().orElse(word));
     if (given.isPresent() && !words.containsKey(given.get())) {
       wrong(
           "%s: unknown \"%s\"; possible are %s"

@@ -107,12 +107,11 @@ final class DiskFaults {
     LabDisk.fill(file);
     // A manager's log has allocated space ahead, which would last for a while: take them
     // too.
-    node.whileHeld(
-        () -> {
-          for (var log : openLogs(node)) {
-            LabDisk.giveBack(log);
-          }
-        });
+    node.whileHeld(() -> {
+      for (var log : openLogs(node)) {
+        LabDisk.giveBack(log);
+      }
+    });
     LabDisk.fill(file);
     return () -> {
       Files.deleteIfExists(file);

@@ -15,7 +15,7 @@ import java.util.function.Function;
 /// @param explanation what happens, how a cluster should react, and what to look at
 /// @param needs requirements; empty if the API is enough
 /// @param lasting whether it lasts until it is ended; otherwise it is over once injected, and its
-///     end only repairs
+///   end only repairs
 /// @param options the fault's own options
 /// @param effects its [Effect], by the values of its options
 public record Fault(

@@ -202,21 +202,20 @@ public final class FaultJob {
   private Optional<String> lastWords() {
     var text = new StringBuilder();
     try {
-      cluster.ask(
-          client -> {
-            var query = RequestTarget.of("/services", name).path("/logs").with("stderr", "true");
-            // The connection can't be used again, because the stream may not be read to its end.
-            try (client;
-                var body = client.stream(query.with("tail", "3").toString()).body()) {
-              var frames = new LogFrames(body);
-              for (var frame = frames.next();
-                  frame != null && text.length() < WORDS_MAX;
-                  frame = frames.next()) {
-                text.append(new String(frame.payload(), StandardCharsets.UTF_8));
-              }
-            }
-            return text;
-          });
+      cluster.ask(client -> {
+        var query = RequestTarget.of("/services", name).path("/logs").with("stderr", "true");
+        // The connection can't be used again, because the stream may not be read to its end.
+        try (client;
+            var body = client.stream(query.with("tail", "3").toString()).body()) {
+          var frames = new LogFrames(body);
+          for (var frame = frames.next();
+              frame != null && text.length() < WORDS_MAX;
+              frame = frames.next()) {
+            text.append(new String(frame.payload(), StandardCharsets.UTF_8));
+          }
+        }
+        return text;
+      });
     } catch (IOException e) {
       // The node's daemon may be down: use the task's state instead.
     }

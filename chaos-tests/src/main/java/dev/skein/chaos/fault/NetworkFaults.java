@@ -138,11 +138,10 @@ final class NetworkFaults {
     var named = List.of(peers.split(",", -1));
     var addresses =
         target.others().stream()
-            .filter(
-                other ->
-                    peers.equals("all")
-                        || peers.equals(other.isManager() ? "managers" : "workers")
-                        || named.contains(other.name()))
+            .filter(other ->
+                peers.equals("all")
+                    || peers.equals(other.isManager() ? "managers" : "workers")
+                    || named.contains(other.name()))
             .flatMap(other -> other.addresses().stream())
             .toList();
     if (addresses.isEmpty()) {

@@ -84,13 +84,12 @@ final class OverlayFaults {
                 target.startCommand(),
                 lab.command(notAsked, "service", "rm", trial.name()),
                 lab.command(notAsked, "network", "rm", trial.name())));
-    lab.ask(
-        client -> {
-          // Another manager may have made a part of it, without an answer.
-          trial.remove(client);
-          trial.create(client, new JsonObject());
-          return trial;
-        });
+    lab.ask(client -> {
+      // Another manager may have made a part of it, without an answer.
+      trial.remove(client);
+      trial.create(client, new JsonObject());
+      return trial;
+    });
   }
 
   private Injection removeBridges() throws IOException {

@@ -21,8 +21,8 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 
 /// Cuts two services off from each other, by a packet filter in the network namespace of each of
-/// their tasks. Receivers drop the packets, because a sender's filter would report each loss.
-/// A task has its address before it starts, so the other side usually knows a new task in time.
+/// their tasks. Receivers drop the packets, because a sender's filter would report each loss. A
+/// task has its address before it starts, so the other side usually knows a new task in time.
 final class ServicePartition {
 
   private static final String NAME = "[A-Za-z0-9][A-Za-z0-9_.-]*";

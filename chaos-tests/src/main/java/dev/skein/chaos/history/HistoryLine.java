@@ -3,8 +3,8 @@ package dev.skein.chaos.history;
 import com.google.gson.JsonObject;
 import dev.skein.cli.format.Json;
 
-/// Converts history records to lines of JSON. Field names are short: a run writes a
-/// hundred thousand records.
+/// Converts history records to lines of JSON. Field names are short: a run writes a hundred
+/// thousand records.
 final class HistoryLine {
   private HistoryLine() {}
 

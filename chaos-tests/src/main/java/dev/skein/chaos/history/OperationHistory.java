@@ -9,8 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /// All operations, notices and state copies of one run, in the order in which they ended.
-/// Append-only and thread-safe. Is also written to a file of JSON lines during the run, so that
-/// an aborted run can be checked.
+/// Append-only and thread-safe. Is also written to a file of JSON lines during the run, so that an
+/// aborted run can be checked.
 public final class OperationHistory implements AutoCloseable {
   /// Maximum number of operations, and also of notices and of copies.
   public static final int RECORDS_MAX = 2_000_000;

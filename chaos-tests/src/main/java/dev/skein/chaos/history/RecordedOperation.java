@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /// @param index Raft index of the change or of the state that was read; 0 if unknown
 /// @param invokedNanos by a monotonic clock that all clients share
 /// @param returnedNanos by the same clock; [#NEVER] for an unknown outcome, which may take effect
-///     at any later time
+///   at any later time
 /// @param manager the manager asked
 public record RecordedOperation(
     int client,

@@ -113,17 +113,16 @@ public final class ConnectionFlood implements AutoCloseable {
 
   private void dropEnded(Selector selector) throws IOException {
     var bytes = ByteBuffer.allocate(1024);
-    selector.selectNow(
-        key -> {
-          try {
-            if (((SocketChannel) key.channel()).read(bytes.clear()) >= 0) {
-              return;
-            }
-          } catch (IOException e) {
-            // A full port resets connections.
-          }
-          drop(key);
-        });
+    selector.selectNow(key -> {
+      try {
+        if (((SocketChannel) key.channel()).read(bytes.clear()) >= 0) {
+          return;
+        }
+      } catch (IOException e) {
+        // A full port resets connections.
+      }
+      drop(key);
+    });
   }
 
   private void drop(SelectionKey key) {

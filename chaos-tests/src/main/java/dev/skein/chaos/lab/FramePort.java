@@ -76,11 +76,10 @@ final class FramePort implements AutoCloseable {
       var request = arena.allocate(IFREQ_BYTES);
       request.setString(0, name);
       request.set(JAVA_SHORT, IFREQ_FLAGS, TAP_WITHOUT_INFO_WITH_VNET_HEADER);
-      return port.prepared(
-          () -> {
-            Libc.call("ioctl", port.descriptor, TUNSETIFF, request);
-            Libc.call("ioctl", port.descriptor, TUNSETOFFLOAD, CHECKSUM_AND_TCP_SEGMENTS);
-          });
+      return port.prepared(() -> {
+        Libc.call("ioctl", port.descriptor, TUNSETIFF, request);
+        Libc.call("ioctl", port.descriptor, TUNSETOFFLOAD, CHECKSUM_AND_TCP_SEGMENTS);
+      });
     }
   }
 
@@ -97,13 +96,12 @@ final class FramePort implements AutoCloseable {
       address.set(JAVA_SHORT, 0, (short) AF_PACKET);
       address.set(JAVA_SHORT.withOrder(ByteOrder.BIG_ENDIAN), 2, ETH_P_ALL);
       address.set(JAVA_INT, 4, index);
-      return port.prepared(
-          () -> {
-            port.set(SOL_PACKET, PACKET_VNET_HDR, 1);
-            port.set(SOL_PACKET, PACKET_IGNORE_OUTGOING, 1);
-            port.set(SOL_SOCKET, SO_RCVBUFFORCE, RECEIVE_BYTES);
-            Libc.call("bind", port.descriptor, address, SOCKADDR_LL_BYTES);
-          });
+      return port.prepared(() -> {
+        port.set(SOL_PACKET, PACKET_VNET_HDR, 1);
+        port.set(SOL_PACKET, PACKET_IGNORE_OUTGOING, 1);
+        port.set(SOL_SOCKET, SO_RCVBUFFORCE, RECEIVE_BYTES);
+        Libc.call("bind", port.descriptor, address, SOCKADDR_LL_BYTES);
+      });
     }
   }
 

@@ -17,11 +17,10 @@ final class HeldFrames {
   private record Held(long due, long number, byte[] frame) {}
 
   private final PriorityQueue<Held> frames =
-      new PriorityQueue<>(
-          (one, other) ->
-              one.due != other.due
-                  ? Long.signum(one.due - other.due)
-                  : Long.compare(one.number, other.number));
+      new PriorityQueue<>((one, other) ->
+          one.due != other.due
+              ? Long.signum(one.due - other.due)
+              : Long.compare(one.number, other.number));
   private final long delayNanos;
   private final long jitterNanos;
   private final RandomGenerator random;

@@ -25,6 +25,7 @@ public final class MeshProbe implements AutoCloseable {
 
   /// A machine with two cores sometimes stalls, but not this long.
   public static final int TIMEOUT_MS = 5_000;
+
   private static final int ANSWER_BYTES_MAX = 4_096;
 
   /// Time to connect and for the response, with some reserve.

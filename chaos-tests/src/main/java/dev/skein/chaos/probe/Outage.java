@@ -14,8 +14,8 @@ import java.util.stream.Stream;
 /// @param failed number of those without a good answer
 /// @param why what was wrong with the first of them; empty if none failed
 /// @param precision the longest time in which no request with a known result was sent
-/// @param unobserved the longest time that the results of commands say nothing about; zero if it
-///     is about as short as the time between two commands
+/// @param unobserved the longest time that the results of commands say nothing about; zero if it is
+///   about as short as the time between two commands
 public record Outage(
     String probe,
     List<Gap> gaps,
@@ -45,7 +45,7 @@ public record Outage(
   /// @param visits in any order; those around the period tell how far a gap reaches into it
   /// @param interval between two arrivals; a gap spans at least two, unless one error counts
   /// @param countsOneError whether one failed request is a gap if the interval is [#GAP_MIN] or
-  ///     more
+  ///   more
   public static Outage of(
       String probe,
       List<RequestResult> visits,

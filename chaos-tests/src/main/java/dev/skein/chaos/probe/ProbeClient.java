@@ -94,7 +94,7 @@ public final class ProbeClient {
   }
 
   /// @param verified whether a certificate must be from an authority of this machine or of the
-  ///     cluster's routes
+  ///   cluster's routes
   synchronized SSLSocketFactory tls(boolean verified) throws IOException {
     if (!verified) {
       if (trusting == null) {
@@ -104,10 +104,9 @@ public final class ProbeClient {
     }
     if (verifying == null) {
       var root =
-          cluster.ask(
-              client ->
-                  ApiException.unlessMissing(
-                      () -> client.get("/skein/v1/routes/ca", RouteRoot.getDefaultInstance())));
+          cluster.ask(client ->
+              ApiException.unlessMissing(
+                  () -> client.get("/skein/v1/routes/ca", RouteRoot.getDefaultInstance())));
       verifying = ProbeTrust.systemAnd(root.map(RouteRoot::getCertificate).orElse(""));
     }
     return verifying;

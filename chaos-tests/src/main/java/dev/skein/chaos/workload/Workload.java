@@ -98,8 +98,8 @@ public final class Workload implements AutoCloseable {
   }
 
   /// Samples all managers' own copies of the state at the same moments. Some managers are then
-  /// usually at the same index, which shows a difference near its cause, even if later changes
-  /// hide it.
+  /// usually at the same index, which shows a difference near its cause, even if later changes hide
+  /// it.
   private void sample() {
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
       managers.stream()
@@ -170,15 +170,14 @@ public final class Workload implements AutoCloseable {
     return Wait.upTo(within)
         .every(LOOK)
         .on(nanoTime)
-        .until(
-            () -> {
-              if (condition.getAsBoolean()) {
-                return true;
-              }
-              clients.requireNoFailure();
-              observers.requireNoFailure();
-              return false;
-            });
+        .until(() -> {
+          if (condition.getAsBoolean()) {
+            return true;
+          }
+          clients.requireNoFailure();
+          observers.requireNoFailure();
+          return false;
+        });
   }
 
   /// Stops the clients but not the watchers. Blocks until every client has ended.
@@ -195,12 +194,11 @@ public final class Workload implements AutoCloseable {
       observers.stop();
       Wait.upTo(DISCONNECT_WITHIN)
           .every(LOOK)
-          .until(
-              () -> {
-                // Again each time: a watcher may have been about to connect.
-                watchers.forEach(WatchRecorder::disconnect);
-                return observers.hasEnded();
-              });
+          .until(() -> {
+            // Again each time: a watcher may have been about to connect.
+            watchers.forEach(WatchRecorder::disconnect);
+            return observers.hasEnded();
+          });
     }
   }
 }

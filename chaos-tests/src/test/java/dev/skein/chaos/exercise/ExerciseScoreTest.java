@@ -87,13 +87,12 @@ class ExerciseScoreTest {
     assertThat(ExerciseReader.all()).hasSizeGreaterThanOrEqualTo(8);
     assertThat(ExerciseReader.all()).extracting(Exercise::name).doesNotHaveDuplicates();
     assertThat(ExerciseReader.all())
-        .allSatisfy(
-            exercise -> {
-              assertThat(exercise.hints()).isNotEmpty();
-              assertThat(exercise.goal()).isNotBlank();
-              assertThat(exercise.explanation()).isNotBlank();
-              assertThat(exercise.par()).isPositive();
-            });
+        .allSatisfy(exercise -> {
+          assertThat(exercise.hints()).isNotEmpty();
+          assertThat(exercise.goal()).isNotBlank();
+          assertThat(exercise.explanation()).isNotBlank();
+          assertThat(exercise.par()).isPositive();
+        });
   }
 
   @Test

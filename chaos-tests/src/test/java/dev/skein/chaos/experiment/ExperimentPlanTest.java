@@ -44,11 +44,10 @@ class ExperimentPlanTest {
             "{at: 7s, fault: lead, target: follower}");
     assertThat(plan.refusals()).isEmpty();
     assertThat(plan.events())
-        .extracting(
-            event ->
-                TimeFormat.of(event.at())
-                    + (event.begins() ? " + " : " - ")
-                    + event.entry().step().fault().name())
+        .extracting(event ->
+            TimeFormat.of(event.at())
+                + (event.begins() ? " + " : " - ")
+                + event.entry().step().fault().name())
         // At equal times, ends come first.
         .containsExactly("5s + kill", "7s + lead", "10s - kill", "10s + pause", "11s - pause");
   }

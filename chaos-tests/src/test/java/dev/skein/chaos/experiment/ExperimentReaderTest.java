@@ -41,11 +41,10 @@ class ExperimentReaderTest {
   private static void assertProblem(String text, int line, String... parts) {
     assertThat(problems(text))
         .singleElement()
-        .satisfies(
-            problem -> {
-              assertThat(problem.line()).isEqualTo(line);
-              assertThat(problem.message()).contains(parts);
-            });
+        .satisfies(problem -> {
+          assertThat(problem.line()).isEqualTo(line);
+          assertThat(problem.message()).contains(parts);
+        });
   }
 
   @Test

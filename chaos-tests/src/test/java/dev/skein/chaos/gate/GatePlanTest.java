@@ -116,12 +116,11 @@ class GatePlanTest {
   @Test
   void faultsOfManagersMayCostNoCall() {
     assertThat(Rows.ALL)
-        .allSatisfy(
-            row -> {
-              // A row for standbys also cuts off the owner.
-              if (row.target() != Row.Target.WORKER && !StandbyRows.includes(row)) {
-                assertThat(row.lostMax()).as(row.name()).isZero();
-              }
-            });
+        .allSatisfy(row -> {
+          // A row for standbys also cuts off the owner.
+          if (row.target() != Row.Target.WORKER && !StandbyRows.includes(row)) {
+            assertThat(row.lostMax()).as(row.name()).isZero();
+          }
+        });
   }
 }

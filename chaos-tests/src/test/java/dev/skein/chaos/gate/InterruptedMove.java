@@ -152,8 +152,8 @@ final class InterruptedMove {
     DevNode.signal(signal, processes.stream().map(ProcessHandle::pid).toList());
   }
 
-  /// A machine that stops takes its containers along, which the catalogue's faults
-  /// leave alone. Its daemon must not see them end.
+  /// A machine that stops takes its containers along, which the catalogue's faults leave alone. Its
+  /// daemon must not see them end.
   private Injection kill() throws IOException {
     var fault = FaultCatalogue.find(site.text("by")).orElseThrow();
     var there = new FaultTarget(lab, victim, Map.of(), site.deadman(), site.random());
@@ -161,11 +161,10 @@ final class InterruptedMove {
       return fault.inject(there);
     }
     var death = new AtomicReference<Injection>();
-    victim.whileHeld(
-        () -> {
-          signal("KILL", victim.equals(source) ? appender.processes() : List.of());
-          death.set(fault.inject(there));
-        });
+    victim.whileHeld(() -> {
+      signal("KILL", victim.equals(source) ? appender.processes() : List.of());
+      death.set(fault.inject(there));
+    });
     return death.get();
   }
 

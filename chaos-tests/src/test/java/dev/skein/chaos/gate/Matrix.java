@@ -149,20 +149,17 @@ final class Matrix {
                 "CONVERGED IN ms",
                 "LOST CALLS",
                 "PROBLEM"));
-    lines.forEach(
-        (name, line) ->
-            text.append(
-                "%s %5d  %-10s %14d %18d %14s  %s%n"
-                    .formatted(
-                        column.formatted(name),
-                        line.count,
-                        line.broken > 0
-                            ? line.broken + " BROKEN"
-                            : unclear.isEmpty() ? "held" : "?",
-                        line.gap.toMillis(),
-                        line.convergence.toMillis(),
-                        line.lost + "/" + line.calls,
-                        line.told)));
+    lines.forEach((name, line) ->
+        text.append(
+            "%s %5d  %-10s %14d %18d %14s  %s%n"
+                .formatted(
+                    column.formatted(name),
+                    line.count,
+                    line.broken > 0 ? line.broken + " BROKEN" : unclear.isEmpty() ? "held" : "?",
+                    line.gap.toMillis(),
+                    line.convergence.toMillis(),
+                    line.lost + "/" + line.calls,
+                    line.told)));
     skipped.forEach(
         (name, why) -> text.append("%s skipped: %s%n".formatted(column.formatted(name), why)));
     if (!unclear.isEmpty()) {

@@ -98,14 +98,13 @@ final class ProxyFaults {
   private static Injection killEach(FaultTarget site) {
     var node = (LabNode) site.member();
     var killer =
-        new FutureTask<Void>(
-            () -> {
-              while (!Thread.currentThread().isInterrupted()) {
-                kill(node);
-                Wait.pause(LOOK_AGAIN);
-              }
-              return null;
-            });
+        new FutureTask<Void>(() -> {
+          while (!Thread.currentThread().isInterrupted()) {
+            kill(node);
+            Wait.pause(LOOK_AGAIN);
+          }
+          return null;
+        });
     Thread.ofPlatform().daemon().name("proxy-killer").start(killer);
     return () -> {
       if (!killer.cancel(true)) {

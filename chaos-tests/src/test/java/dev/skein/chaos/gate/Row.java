@@ -148,16 +148,15 @@ public record Row(
   /// The row's fault, from the catalogue or the gate's own.
   Optional<Fault> findFault() {
     return FaultCatalogue.find(fault)
-        .or(
-            () ->
-                Stream.of(
-                        ContainerFaults.ALL,
-                        FrontDoor.FAULTS,
-                        ProxyFaults.ALL,
-                        List.of(HangingTasks.FAULT))
-                    .flatMap(List::stream)
-                    .filter(own -> own.name().equals(fault))
-                    .findFirst());
+        .or(() ->
+            Stream.of(
+                    ContainerFaults.ALL,
+                    FrontDoor.FAULTS,
+                    ProxyFaults.ALL,
+                    List.of(HangingTasks.FAULT))
+                .flatMap(List::stream)
+                .filter(own -> own.name().equals(fault))
+                .findFirst());
   }
 
   /// A copy that may cost some calls.

@@ -81,9 +81,8 @@ final class RowWriters implements AutoCloseable {
   boolean servedSince(LabNode node, long nanos) {
     var rows = receipts().from(node.name()).all();
     return Stream.of(SqlEngine.values())
-        .allMatch(
-            engine ->
-                rows.stream().anyMatch(row -> row.engine() == engine && row.sentNanos() > nanos));
+        .allMatch(engine ->
+            rows.stream().anyMatch(row -> row.engine() == engine && row.sentNanos() > nanos));
   }
 
   void awaitServing(LabNode node, long sinceNanos) throws IOException {

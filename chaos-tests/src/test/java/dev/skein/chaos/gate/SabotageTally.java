@@ -14,7 +14,7 @@ import java.util.function.Consumer;
 ///
 /// @param caught defects that were caught
 /// @param missed defects that were not caught, or could not be shown although this machine supports
-///     them
+///   them
 /// @param skipped defects that can't be shown on this machine
 record SabotageTally(List<Defect> caught, List<Defect> missed, List<Defect> skipped) {
   SabotageTally {

@@ -88,14 +88,13 @@ final class SlotOverlaps {
       Overlap overlap, String service, Map<String, String> hostnames, long beginNanos) {
     var tasks =
         overlap.tasks().stream()
-            .map(
-                task ->
-                    "%s on %s (%s, desired %s)"
-                        .formatted(
-                            task.id(),
-                            hostnames.getOrDefault(task.node(), task.node()),
-                            task.state(),
-                            task.desired()))
+            .map(task ->
+                "%s on %s (%s, desired %s)"
+                    .formatted(
+                        task.id(),
+                        hostnames.getOrDefault(task.node(), task.node()),
+                        task.state(),
+                        task.desired()))
             .collect(Collectors.joining(" and "));
     return "%s.%d had %s from second %d to %d, of which %d ms count against the limit of %d"
         .formatted(

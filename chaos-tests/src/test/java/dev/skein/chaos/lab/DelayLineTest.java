@@ -93,16 +93,15 @@ class DelayLineTest {
     var server = in(FAR, () -> new ServerSocket(0));
     Thread.ofPlatform()
         .daemon()
-        .start(
-            () -> {
-              while (!server.isClosed()) {
-                try (var socket = server.accept()) {
-                  socket.getInputStream().transferTo(socket.getOutputStream());
-                } catch (IOException e) {
-                  // Wait for the next connection.
-                }
-              }
-            });
+        .start(() -> {
+          while (!server.isClosed()) {
+            try (var socket = server.accept()) {
+              socket.getInputStream().transferTo(socket.getOutputStream());
+            } catch (IOException e) {
+              // Wait for the next connection.
+            }
+          }
+        });
     return server;
   }
 
@@ -154,15 +153,14 @@ class DelayLineTest {
         var socket = connect(server)) {
       var writer =
           Thread.ofPlatform()
-              .start(
-                  () -> {
-                    try {
-                      socket.getOutputStream().write(sent);
-                      socket.shutdownOutput();
-                    } catch (IOException e) {
-                      // The reader then gets too little.
-                    }
-                  });
+              .start(() -> {
+                try {
+                  socket.getOutputStream().write(sent);
+                  socket.shutdownOutput();
+                } catch (IOException e) {
+                  // The reader then gets too little.
+                }
+              });
       var received = socket.getInputStream().readAllBytes();
       writer.join();
       assertThat(Arrays.equals(received, sent)).isTrue();
@@ -208,10 +206,9 @@ class DelayLineTest {
     assertThatThrownBy(
             () -> DelayLine.open(file(HUB), "nowhere", "line", DELAY, Duration.ZERO, new Random(1)))
         .hasMessage("packets of nowhere can't be delayed: there is no link nowhere");
-    assertThatThrownBy(
-            () ->
-                DelayLine.open(
-                    file(HUB), "far", "a-name-far-too-long", DELAY, Duration.ZERO, new Random(1)))
+    assertThatThrownBy(() ->
+            DelayLine.open(
+                file(HUB), "far", "a-name-far-too-long", DELAY, Duration.ZERO, new Random(1)))
         .hasMessageContaining("\"a-name-far-too-long\" is no link's name");
   }
 }

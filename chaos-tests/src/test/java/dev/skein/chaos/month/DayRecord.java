@@ -15,7 +15,7 @@ import java.util.Set;
 /// @param strangers requests without a password that got the guarded page
 /// @param troubles why the checks [Check#CHORE] and [Check#PERSON] failed, if they did
 /// @param lacking the redundancy that was missing at the day's end: [Check#SPREAD],
-///     [Check#MANAGERS] and [Check#STANDBY], each with a description
+///   [Check#MANAGERS] and [Check#STANDBY], each with a description
 public record DayRecord(
     Day plan,
     String node,

@@ -61,9 +61,8 @@ final class MonthAlertChecks {
         .filter(notice -> !notice.isRecovery())
         // A failover has no recovery, and says nothing about a later outage.
         .filter(notice -> !notice.id().startsWith("failed-over/"))
-        .anyMatch(
-            notice ->
-                notice.id().endsWith("/" + day.node()) || services.contains(notice.service()));
+        .anyMatch(notice ->
+            notice.id().endsWith("/" + day.node()) || services.contains(notice.service()));
   }
 
   /// Whether a day had a fault, an outage or missing redundancy when a problem began.

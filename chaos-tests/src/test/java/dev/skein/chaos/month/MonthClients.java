@@ -92,12 +92,11 @@ final class MonthClients implements AutoCloseable {
   /// What each service's visitors saw in a period.
   Map<Check, Cost> costs(long fromNanos, long untilNanos) {
     var costs = new EnumMap<Check, Cost>(Check.class);
-    streams.forEach(
-        (service, stream) -> {
-          var outage = stream.between(fromNanos, untilNanos);
-          var errors = secondsWithErrors(stream.since(fromNanos), fromNanos, untilNanos);
-          costs.put(service, new Cost(outage.total().toMillis() / 1e3, errors, outage.failed()));
-        });
+    streams.forEach((service, stream) -> {
+      var outage = stream.between(fromNanos, untilNanos);
+      var errors = secondsWithErrors(stream.since(fromNanos), fromNanos, untilNanos);
+      costs.put(service, new Cost(outage.total().toMillis() / 1e3, errors, outage.failed()));
+    });
     return costs;
   }
 

@@ -151,18 +151,17 @@ final class MonthCluster {
     return Wait.upTo(limit)
         .every(LOOK_AGAIN)
         .uninterruptibly()
-        .until(
-            () -> {
-              if (isCancelled.getAsBoolean()) {
-                throw new CancellationException("interrupted");
-              }
-              try {
-                return condition.holds();
-              } catch (IOException e) {
-                lab.note("while waiting: " + e.getMessage());
-                return false;
-              }
-            });
+        .until(() -> {
+          if (isCancelled.getAsBoolean()) {
+            throw new CancellationException("interrupted");
+          }
+          try {
+            return condition.holds();
+          } catch (IOException e) {
+            lab.note("while waiting: " + e.getMessage());
+            return false;
+          }
+        });
   }
 
   /// Waits until a condition holds, and throws if it does not hold [#SOON].

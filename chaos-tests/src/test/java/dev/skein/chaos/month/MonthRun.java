@@ -138,8 +138,8 @@ final class MonthRun implements AutoCloseable {
     return latest.get();
   }
 
-  /// Does not wait for what an earlier day has lost, nor for a known failure: a month would take
-  /// an hour.
+  /// Does not wait for what an earlier day has lost, nor for a known failure: a month would take an
+  /// hour.
   private Map<Check, String> awaitRedundancy(Day day) throws IOException {
     Set<Check> inherited = days.isEmpty() ? Set.of() : days.getLast().risks();
     Predicate<Check> isExcused =

@@ -64,13 +64,12 @@ public record Placement(
       desired.put(service, Json.number(found, "Spec.Mode.Replicated.Replicas", 0));
       tasks.stream()
           .filter(task -> runsFor(task, Json.text(found, "ID")))
-          .map(
-              task ->
-                  new Replica(
-                      service,
-                      (int) Json.number(task, "Slot", 0),
-                      names.getOrDefault(Json.text(task, "NodeID"), ""),
-                      Json.text(task, "ID")))
+          .map(task ->
+              new Replica(
+                  service,
+                  (int) Json.number(task, "Slot", 0),
+                  names.getOrDefault(Json.text(task, "NodeID"), ""),
+                  Json.text(task, "ID")))
           .sorted((one, other) -> one.node().compareTo(other.node()))
           .forEach(replicas::add);
     }

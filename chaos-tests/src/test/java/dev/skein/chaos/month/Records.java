@@ -10,8 +10,8 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 
-/// Builds recorded months for tests. Each day lasts a minute, hits `w1`, and has recovered after
-/// 30 seconds. The job and the backup run once a day.
+/// Builds recorded months for tests. Each day lasts a minute, hits `w1`, and has recovered after 30
+/// seconds. The job and the backup run once a day.
 final class Records {
   static final long DAY_MS = 60_000;
 

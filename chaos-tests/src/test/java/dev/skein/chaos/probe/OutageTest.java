@@ -105,12 +105,8 @@ final class OutageTest {
     assertThat(blind.requests()).isEqualTo(160);
     assertThat(blind.precision()).hasMillis(4_100);
     var once =
-        whole(
-            at ->
-                visit(
-                    at,
-                    at,
-                    at == 5_000 ? BAD : at / 1_000 == 5 || at / 1_000 == 6 ? UNSEEN : GOOD));
+        whole(at ->
+            visit(at, at, at == 5_000 ? BAD : at / 1_000 == 5 || at / 1_000 == 6 ? UNSEEN : GOOD));
     assertThat(once.gaps()).isEmpty();
     var paused = List.of(visit(0, 10, GOOD), visit(6_000, 6_010, GOOD));
     assertThat(between(paused, 0, 7_000).gaps()).isEmpty();

@@ -142,15 +142,14 @@ public enum Defect {
     return Arrays.stream(values())
         .filter(defect -> defect.name.equals(name))
         .findFirst()
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException(
-                    "no defect \"%s\": there are %s"
-                        .formatted(
-                            name,
-                            Arrays.stream(values())
-                                .map(Defect::label)
-                                .collect(Collectors.joining(", ")))));
+        .orElseThrow(() ->
+            new IllegalArgumentException(
+                "no defect \"%s\": there are %s"
+                    .formatted(
+                        name,
+                        Arrays.stream(values())
+                            .map(Defect::label)
+                            .collect(Collectors.joining(", ")))));
   }
 
   /// The name for people and command lines.

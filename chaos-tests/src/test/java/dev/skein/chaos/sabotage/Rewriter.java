@@ -40,7 +40,7 @@ final class Rewriter {
   /// Builds all redirections into a class.
   ///
   /// @throws IllegalStateException if a redirection has no call to redirect, or no matching method
-  ///     to call: there would be no defect to catch
+  ///   to call: there would be no defect to catch
   byte[] rewrite(byte[] original, List<Redirection> redirections) {
     var model = classFile.parse(original);
     var built = new HashSet<Redirection>();
@@ -77,13 +77,11 @@ final class Rewriter {
   private static boolean hasCalls(MethodModel method, List<Redirection> redirections) {
     return method
         .code()
-        .map(
-            code ->
-                code.elementStream()
-                    .anyMatch(
-                        element ->
-                            element instanceof InvokeInstruction call
-                                && redirection(call, redirections).isPresent()))
+        .map(code ->
+            code.elementStream()
+                .anyMatch(element ->
+                    element instanceof InvokeInstruction call
+                        && redirection(call, redirections).isPresent()))
         .orElse(false);
   }
 

@@ -28,7 +28,7 @@ public final class Sabotage {
   /// Runs a command line.
   ///
   /// @return 0 if everything went as it must; 1 if a defect was not caught, or a check failed
-  ///     without one; 2 for wrong arguments
+  ///   without one; 2 for wrong arguments
   static int run(String[] args, PrintStream out) throws IOException, InterruptedException {
     if (args.length == 0) {
       out.println(USAGE);

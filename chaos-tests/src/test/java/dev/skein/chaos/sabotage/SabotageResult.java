@@ -18,9 +18,8 @@ public record SabotageResult(
   /// Whether the expected check caught the defect.
   public boolean isCaught() {
     return verdicts.stream()
-        .anyMatch(
-            verdict ->
-                verdict instanceof Verdict.Violated violated && violated.check().equals(expected));
+        .anyMatch(verdict ->
+            verdict instanceof Verdict.Violated violated && violated.check().equals(expected));
   }
 
   /// Whether all checks held, as they must without the defect.

@@ -109,11 +109,10 @@ final class AgeingStoryTest {
       Await.soon(
           "m1 holds only the manifest, configuration and layer of each kept build",
           () -> assertThat(blobs.list()).hasSizeLessThan(BLOBS_MAX));
-      young.forEach(
-          (what, amount) -> {
-            System.out.printf("%s: %d, and in the end %d%n", what, amount, old.get(what));
-            softly.assertThat(old.get(what)).as(what).isLessThanOrEqualTo(amount * 11 / 10);
-          });
+      young.forEach((what, amount) -> {
+        System.out.printf("%s: %d, and in the end %d%n", what, amount, old.get(what));
+        softly.assertThat(old.get(what)).as(what).isLessThanOrEqualTo(amount * 11 / 10);
+      });
       Await.soon("no problem is listed", () -> assertThat(skein("alert ls -q")).isEmpty());
       assertThat(skein("volume snapshots -q").lines()).as("the backups").isNotEmpty();
       loseRegistryAndNode();

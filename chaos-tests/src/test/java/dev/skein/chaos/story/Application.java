@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 /// @param requesters the clients that send requests
 /// @param listeners the clients that only receive, on connections without keepalives
 /// @param hasCompanion whether `clients.sh` has a service without data that shares an idle
-///     connection with another task
+///   connection with another task
 record Application(
     String name,
     String stack,

@@ -129,11 +129,10 @@ final class ApplicationScene {
     var counts = new ArrayList<Integer>();
     try (var executor = Executors.newSingleThreadExecutor()) {
       var deployment =
-          executor.submit(
-              () -> {
-                stack.deploy();
-                return true;
-              });
+          executor.submit(() -> {
+            stack.deploy();
+            return true;
+          });
       Await.until(
           "the update has ended",
           Duration.ofMinutes(4),
@@ -282,13 +281,11 @@ final class ApplicationScene {
     softly
         .assertThat(lost)
         .as("the lost writes, with failovers at %s", failovers)
-        .allMatch(
-            write ->
-                failovers.stream()
-                    .anyMatch(
-                        failover ->
-                            write.at().isAfter(failover.minus(Application.STANDBY_LAG))
-                                && write.at().isBefore(failover.plus(DrillVerdicts.TOLERANCE))));
+        .allMatch(write ->
+            failovers.stream()
+                .anyMatch(failover ->
+                    write.at().isAfter(failover.minus(Application.STANDBY_LAG))
+                        && write.at().isBefore(failover.plus(DrillVerdicts.TOLERANCE))));
   }
 
   /// On a busy machine, the command can time out and ask for another attempt.

@@ -40,8 +40,8 @@ import org.snakeyaml.engine.v2.api.LoadSettings;
     cheaper = {"DrillCheckTest", "DrillPlanTest", "LoadGeneratorTest", "WatchedServicesTest"})
 final class DrillStoryTest {
 
-  /// A site that needs two seconds to start, and a store with one copy of its data. They
-  /// share no node, so that each row is about one of them.
+  /// A site that needs two seconds to start, and a store with one copy of its data. They share no
+  /// node, so that each row is about one of them.
   private static final String FRAGILE =
       """
       services:

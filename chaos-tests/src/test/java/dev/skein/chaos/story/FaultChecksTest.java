@@ -27,10 +27,9 @@ class FaultChecksTest {
 
   @Test
   void theNamedRowsInjectTheirFaults() {
-    FaultChecks.IN_GATE.forEach(
-        (fault, name) ->
-            assertThat(Rows.ALL)
-                .as(name)
-                .anyMatch(row -> row.name().equals(name) && row.fault().equals(fault)));
+    FaultChecks.IN_GATE.forEach((fault, name) ->
+        assertThat(Rows.ALL)
+            .as(name)
+            .anyMatch(row -> row.name().equals(name) && row.fault().equals(fault)));
   }
 }

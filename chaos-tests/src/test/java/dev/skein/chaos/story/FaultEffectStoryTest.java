@@ -39,13 +39,12 @@ class FaultEffectStoryTest {
   List<DynamicTest> eachFaultHasItsEffect() {
     var cases = new ArrayList<DynamicTest>();
     for (var mode : List.of("plain", "encrypted")) {
-      FaultChecks.IN_SCENE.forEach(
-          (subject, checks) -> {
-            var group = mode + " " + subject;
-            for (var check : checks) {
-              cases.add(dynamicTest(group + ": " + check.fault(), () -> run(group, check)));
-            }
-          });
+      FaultChecks.IN_SCENE.forEach((subject, checks) -> {
+        var group = mode + " " + subject;
+        for (var check : checks) {
+          cases.add(dynamicTest(group + ": " + check.fault(), () -> run(group, check)));
+        }
+      });
     }
     cases.add(dynamicTest("managers", this::aManagerLeadsOrHasItsLogDamaged));
     cases.removeIf(each -> !CASES.test(each.getDisplayName()));

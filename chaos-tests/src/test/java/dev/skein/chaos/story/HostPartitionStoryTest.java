@@ -78,14 +78,13 @@ class HostPartitionStoryTest {
       var failed = new Exception[1];
       var running =
           Thread.ofPlatform()
-              .start(
-                  () -> {
-                    try {
-                      run[0] = skein(manager, "chaos", "run", file);
-                    } catch (Exception e) {
-                      failed[0] = e;
-                    }
-                  });
+              .start(() -> {
+                try {
+                  run[0] = skein(manager, "chaos", "run", file);
+                } catch (Exception e) {
+                  failed[0] = e;
+                }
+              });
       Await.soon("the worker is cut off", () -> assertThat(tables(worker)).contains("skein_fault"));
       running.join();
       assertThat(failed[0]).isNull();

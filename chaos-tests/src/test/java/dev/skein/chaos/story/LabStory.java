@@ -90,18 +90,17 @@ public abstract class LabStory {
              "Mode": {"Replicated": {"Replicas": %d}}}
             """
                 .formatted(name, command, restartPolicy, replicas));
-    lab.ask(
-        client -> {
-          try {
-            return client.post("/services/create", spec);
-          } catch (ApiException e) {
-            // Another manager may have made it, without an answer.
-            if (e.status() != 409) {
-              throw e;
-            }
-            return spec;
-          }
-        });
+    lab.ask(client -> {
+      try {
+        return client.post("/services/create", spec);
+      } catch (ApiException e) {
+        // Another manager may have made it, without an answer.
+        if (e.status() != 409) {
+          throw e;
+        }
+        return spec;
+      }
+    });
   }
 
   public static void remove(String service) throws IOException {

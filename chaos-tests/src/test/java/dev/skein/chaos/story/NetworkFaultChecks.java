@@ -54,9 +54,8 @@ final class NetworkFaultChecks {
   static void assertUnreachable(FaultScene scene) {
     scene
         .ways()
-        .forEach(
-            (name, way) ->
-                assertThat(outcome(way, SILENCE_MILLIS)).as(name).isNotEqualTo("answered"));
+        .forEach((name, way) ->
+            assertThat(outcome(way, SILENCE_MILLIS)).as(name).isNotEqualTo("answered"));
   }
 
   private static void assertAnswers(Way way) {

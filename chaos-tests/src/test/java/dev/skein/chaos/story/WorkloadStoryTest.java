@@ -126,15 +126,13 @@ final class WorkloadStoryTest {
     for (var kind : OperationKind.values()) {
       assertThat(operations)
           .as("acknowledged: " + kind)
-          .anyMatch(
-              operation ->
-                  operation.kind() == kind && operation.outcome() == OperationOutcome.DONE);
+          .anyMatch(operation ->
+              operation.kind() == kind && operation.outcome() == OperationOutcome.DONE);
     }
     assertThat(operations)
-        .anyMatch(
-            operation ->
-                operation.kind() == OperationKind.COMPARE_AND_SET
-                    && operation.outcome() == OperationOutcome.REFUSED)
+        .anyMatch(operation ->
+            operation.kind() == OperationKind.COMPARE_AND_SET
+                && operation.outcome() == OperationOutcome.REFUSED)
         .anyMatch(operation -> operation.outcome() == OperationOutcome.UNKNOWN);
   }
 

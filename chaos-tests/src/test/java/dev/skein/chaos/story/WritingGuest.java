@@ -84,11 +84,8 @@ final class WritingGuest implements AutoCloseable {
   /// A node's QEMUs.
   static List<Long> qemus(LabNode node) throws IOException {
     return node.taskProcesses().stream()
-        .filter(
-            pid ->
-                ProcFs.arguments(pid).stream()
-                    .limit(1)
-                    .anyMatch(word -> word.contains("qemu-system")))
+        .filter(pid ->
+            ProcFs.arguments(pid).stream().limit(1).anyMatch(word -> word.contains("qemu-system")))
         .toList();
   }
 

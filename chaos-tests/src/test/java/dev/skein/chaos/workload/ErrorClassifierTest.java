@@ -57,9 +57,8 @@ class ErrorClassifierTest {
     }
     assertThat(clients).hasSize(50);
     assertThat(clients.values())
-        .allSatisfy(
-            sharing ->
-                assertThat(sharing).hasSizeLessThanOrEqualTo(WorkloadSettings.CLIENTS_PER_KEY_MAX));
+        .allSatisfy(sharing ->
+            assertThat(sharing).hasSizeLessThanOrEqualTo(WorkloadSettings.CLIENTS_PER_KEY_MAX));
   }
 
   @Test

@@ -103,9 +103,8 @@ public final class DevClusterFinder {
     return Files.readAllLines(table).stream()
         .map(row -> row.split("\t", 3))
         .filter(row -> services.contains(row[1]) && !row[2].equals("open"))
-        .map(
-            row ->
-                "%s does not lead to %s (%s); see: skein dev ps".formatted(row[0], row[1], row[2]))
+        .map(row ->
+            "%s does not lead to %s (%s); see: skein dev ps".formatted(row[0], row[1], row[2]))
         .toList();
   }
 

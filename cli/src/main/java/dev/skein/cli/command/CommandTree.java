@@ -149,9 +149,8 @@ public final class CommandTree {
     return Command.Leaf.of("", description)
         .optionsFirst()
         .arguments(0, Integer.MAX_VALUE)
-        .does(
-            (context, arguments) -> {
-              throw new FailureException(message);
-            });
+        .does((context, arguments) -> {
+          throw new FailureException(message);
+        });
   }
 }

@@ -87,11 +87,10 @@ final class CompletionCommand {
             "source <(skein completion zsh)",
             "skein completion fish | source")
         .readOnly()
-        .does(
-            (context, arguments) -> {
-              context.out().print(script(arguments.argument(0)));
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          context.out().print(script(arguments.argument(0)));
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static String script(String shell) {

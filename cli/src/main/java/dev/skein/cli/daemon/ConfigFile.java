@@ -74,10 +74,9 @@ final class ConfigFile {
     return flags.stream()
         .filter(flag -> flag.name().equals(name))
         .findFirst()
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException(
-                    "unknown setting '" + name + "': see 'skein daemon --help'"));
+        .orElseThrow(() ->
+            new IllegalArgumentException(
+                "unknown setting '" + name + "': see 'skein daemon --help'"));
   }
 
   private static void set(Flag flag, Node value, Arguments arguments) {

@@ -128,8 +128,8 @@ final class ClusterTimeline {
     }
   }
 
-  /// Whether to ask for a node's pulse now: always if it can win an election, and
-  /// otherwise once in a period.
+  /// Whether to ask for a node's pulse now: always if it can win an election, and otherwise once in
+  /// a period.
   synchronized boolean awaitsPulse(String name, Duration period) {
     var machine = machine(name);
     var isUrgent = leader == null && machine.pulse.getManager();
@@ -317,9 +317,8 @@ final class ClusterTimeline {
   private boolean isPast(Moment moment) {
     return moment.getState().equals(REMOVED)
         || moments.subList(moments.indexOf(moment) + 1, moments.size()).stream()
-            .anyMatch(
-                it ->
-                    it.getKind().equals(moment.getKind()) && it.getName().equals(moment.getName()));
+            .anyMatch(it ->
+                it.getKind().equals(moment.getKind()) && it.getName().equals(moment.getName()));
   }
 
   private KnownNode machine(String name) {
@@ -332,13 +331,12 @@ final class ClusterTimeline {
 
   synchronized List<LabView.Member> members() {
     return machines.values().stream()
-        .map(
-            it ->
-                LabView.Member.newBuilder()
-                    .setName(it.name)
-                    .setRole(role(it))
-                    .setState(it.process)
-                    .build())
+        .map(it ->
+            LabView.Member.newBuilder()
+                .setName(it.name)
+                .setRole(role(it))
+                .setState(it.process)
+                .build())
         .toList();
   }
 

@@ -117,15 +117,13 @@ public final class DevCluster {
     return nodes.stream()
         .filter(node -> node.name().equals(name))
         .findFirst()
-        .orElseThrow(
-            () ->
-                new FailureException(
-                    nodes.isEmpty()
-                        ? "there is no local cluster; start one: skein dev up"
-                        : "no node \"%s\" in the local cluster; it has %s"
-                            .formatted(
-                                name,
-                                String.join(", ", nodes.stream().map(DevNode::name).toList()))));
+        .orElseThrow(() ->
+            new FailureException(
+                nodes.isEmpty()
+                    ? "there is no local cluster; start one: skein dev up"
+                    : "no node \"%s\" in the local cluster; it has %s"
+                        .formatted(
+                            name, String.join(", ", nodes.stream().map(DevNode::name).toList()))));
   }
 
   /// Any node whose daemon answers, managers first.

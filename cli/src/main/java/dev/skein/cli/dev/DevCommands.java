@@ -101,48 +101,47 @@ public final class DevCommands implements CommandProvider {
             "skein dev up --managers 1 --workers 0",
             "skein dev up --isolated",
             "skein dev up --isolated -- --allow-privileged")
-        .does(
-            (context, arguments) -> {
-              var managers = count(arguments, "managers", MANAGERS_DEFAULT);
-              var workers = count(arguments, "workers", WORKERS_DEFAULT);
-              if (managers < 1 || managers > 7 || managers % 2 == 0) {
-                throw new UsageException(
-                    "--managers " + managers + ": an odd number from 1 to 7 keeps the best quorum");
-              }
-              if (managers + workers > DevCluster.NODES_MAX) {
-                throw new UsageException(
-                    "more than " + DevCluster.NODES_MAX + " nodes are too many for one machine");
-              }
-              var cluster = DevCluster.of(context);
-              if (arguments.has("image") && !arguments.is("demo")) {
-                throw new UsageException("--image needs --demo");
-              }
-              var options = daemonOptions(arguments.positional());
-              var layout = arguments.is("isolated") ? Layout.CONNECTED : Layout.ROUTED;
-              var routing = RoutingConfig.newBuilder();
-              try (var ports = new RoutePortLocks()) {
-                routing.setHttpPort(ports.choose(Routes.HTTP_PORT, OTHER_HTTP_PORT));
-                routing.setHttpsPort(ports.choose(Routes.HTTPS_PORT, OTHER_HTTPS_PORT));
-                var page = ports.choose(DashboardPort.USUAL, DashboardPort.USUAL + 1);
-                var spec = new JsonObject();
-                spec.add("Routing", ProtoJson.toJson(routing.build()));
-                cluster.up(
-                    managers, workers, layout, spec, node -> prepare(context, node, options, page));
-              }
-              show(context, cluster);
-              if (layout == Layout.CONNECTED) {
-                warnOfObstacles(context, cluster);
-              }
-              if (arguments.is("demo")) {
-                new DevDemo(context, cluster).run(arguments.text("image"));
-              }
-              context.println(
-                  "Routes answer at:     https://NAME.localhost:%d and http://NAME.localhost:%d"
-                      .formatted(routing.getHttpsPort(), routing.getHttpPort()));
-              tellOfPage(context, cluster);
-              tellHowToUse(context, cluster);
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          var managers = count(arguments, "managers", MANAGERS_DEFAULT);
+          var workers = count(arguments, "workers", WORKERS_DEFAULT);
+          if (managers < 1 || managers > 7 || managers % 2 == 0) {
+            throw new UsageException(
+                "--managers " + managers + ": an odd number from 1 to 7 keeps the best quorum");
+          }
+          if (managers + workers > DevCluster.NODES_MAX) {
+            throw new UsageException(
+                "more than " + DevCluster.NODES_MAX + " nodes are too many for one machine");
+          }
+          var cluster = DevCluster.of(context);
+          if (arguments.has("image") && !arguments.is("demo")) {
+            throw new UsageException("--image needs --demo");
+          }
+          var options = daemonOptions(arguments.positional());
+          var layout = arguments.is("isolated") ? Layout.CONNECTED : Layout.ROUTED;
+          var routing = RoutingConfig.newBuilder();
+          try (var ports = new RoutePortLocks()) {
+            routing.setHttpPort(ports.choose(Routes.HTTP_PORT, OTHER_HTTP_PORT));
+            routing.setHttpsPort(ports.choose(Routes.HTTPS_PORT, OTHER_HTTPS_PORT));
+            var page = ports.choose(DashboardPort.USUAL, DashboardPort.USUAL + 1);
+            var spec = new JsonObject();
+            spec.add("Routing", ProtoJson.toJson(routing.build()));
+            cluster.up(
+                managers, workers, layout, spec, node -> prepare(context, node, options, page));
+          }
+          show(context, cluster);
+          if (layout == Layout.CONNECTED) {
+            warnOfObstacles(context, cluster);
+          }
+          if (arguments.is("demo")) {
+            new DevDemo(context, cluster).run(arguments.text("image"));
+          }
+          context.println(
+              "Routes answer at:     https://NAME.localhost:%d and http://NAME.localhost:%d"
+                  .formatted(routing.getHttpsPort(), routing.getHttpPort()));
+          tellOfPage(context, cluster);
+          tellHowToUse(context, cluster);
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static List<String> daemonOptions(List<String> words) {
@@ -235,12 +234,11 @@ public final class DevCommands implements CommandProvider {
   private static Leaf ps() {
     return Leaf.of("", "List the nodes of the local cluster and its ports on localhost.")
         .examples("skein dev ps")
-        .does(
-            (context, arguments) -> {
-              show(context, DevCluster.of(context));
-              showPorts(context, DevCluster.of(context));
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          show(context, DevCluster.of(context));
+          showPorts(context, DevCluster.of(context));
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static void show(CommandContext context, DevCluster cluster) throws IOException {
@@ -269,13 +267,12 @@ public final class DevCommands implements CommandProvider {
   private static Leaf down() {
     return Leaf.of("", "Stop all daemons and tasks of the local cluster, and delete its state.")
         .examples("skein dev down")
-        .does(
-            (context, arguments) -> {
-              // The worker's code logs each task that it ends.
-              LOG.setLevel(Level.SEVERE);
-              DevCluster.of(context).down();
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          // The worker's code logs each task that it ends.
+          LOG.setLevel(Level.SEVERE);
+          DevCluster.of(context).down();
+          return ExitCode.SUCCESS;
+        });
   }
 
   /// An action on one node.
@@ -288,14 +285,13 @@ public final class DevCommands implements CommandProvider {
     return Leaf.of("NODE [NODE...]", does + " nodes of the local cluster.")
         .arguments(1, DevCluster.NODES_MAX)
         .examples("skein dev " + word + " m1")
-        .does(
-            (context, arguments) -> {
-              var cluster = DevCluster.of(context);
-              for (var name : arguments.positional()) {
-                action.on(cluster, cluster.node(name));
-                context.println(name);
-              }
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          var cluster = DevCluster.of(context);
+          for (var name : arguments.positional()) {
+            action.on(cluster, cluster.node(name));
+            context.println(name);
+          }
+          return ExitCode.SUCCESS;
+        });
   }
 }

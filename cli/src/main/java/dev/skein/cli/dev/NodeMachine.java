@@ -43,12 +43,11 @@ public record NodeMachine(DevNode node) {
   /// watchdog of leases and `wireguard-go`. Other programs there are none of the node's.
   public List<Long> helpers() throws IOException {
     var data = node.data() + "/";
-    return inNetwork(
-        pid ->
-            String.join("", ProcFs.table(pid + "/cgroup")).contains(":/skein-process-")
-                || program(pid).equals("wireguard-go")
-                || ProcFs.variable(pid, "SKEIN_RELAY").orElse("").startsWith(data)
-                || ProcFs.arguments(pid).stream().anyMatch(word -> word.startsWith(data)));
+    return inNetwork(pid ->
+        String.join("", ProcFs.table(pid + "/cgroup")).contains(":/skein-process-")
+            || program(pid).equals("wireguard-go")
+            || ProcFs.variable(pid, "SKEIN_RELAY").orElse("").startsWith(data)
+            || ProcFs.arguments(pid).stream().anyMatch(word -> word.startsWith(data)));
   }
 
   /// The containerd that runs in the node's network.

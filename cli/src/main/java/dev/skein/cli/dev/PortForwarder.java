@@ -69,14 +69,13 @@ final class PortForwarder {
         () -> {
           var client = server.accept();
           room.acquireUninterruptibly();
-          spawn(
-              () -> {
-                try (client) {
-                  serve(client, targets);
-                } finally {
-                  room.release();
-                }
-              });
+          spawn(() -> {
+            try (client) {
+              serve(client, targets);
+            } finally {
+              room.release();
+            }
+          });
         });
     return server;
   }
@@ -86,11 +85,10 @@ final class PortForwarder {
       try (var server = target.namespace.call(() -> SocketChannel.open(target.family()))) {
         server.socket().connect(target.address, CONNECT_MILLIS);
         var ended = new Semaphore(0);
-        spawn(
-            () -> {
-              copy(client, server);
-              ended.release();
-            });
+        spawn(() -> {
+          copy(client, server);
+          ended.release();
+        });
         copy(server, client);
         ended.acquireUninterruptibly();
         return;
@@ -216,12 +214,11 @@ final class PortForwarder {
 
   /// Does the work on a thread of its own for as long as the server is open.
   static void repeat(Channel server, IoRunnable work) {
-    Thread.startVirtualThread(
-        () -> {
-          while (server.isOpen()) {
-            attempt(work);
-          }
-        });
+    Thread.startVirtualThread(() -> {
+      while (server.isOpen()) {
+        attempt(work);
+      }
+    });
   }
 
   private static void spawn(IoRunnable work) {

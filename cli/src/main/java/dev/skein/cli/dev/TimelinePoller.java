@@ -68,17 +68,16 @@ final class TimelinePoller {
   }
 
   private void repeat(ClusterTimeline timeline, Look look) {
-    Thread.startVirtualThread(
-        () -> {
-          for (var pause = Duration.ZERO; Wait.pause(pause) && isWanted(timeline); ) {
-            pause = SLOW;
-            try {
-              pause = look.take();
-            } catch (IOException e) {
-              // The daemon has ended or lost its leadership, as the next looks will show.
-            }
-          }
-        });
+    Thread.startVirtualThread(() -> {
+      for (var pause = Duration.ZERO; Wait.pause(pause) && isWanted(timeline); ) {
+        pause = SLOW;
+        try {
+          pause = look.take();
+        } catch (IOException e) {
+          // The daemon has ended or lost its leadership, as the next looks will show.
+        }
+      }
+    });
   }
 
   private synchronized boolean isWanted(ClusterTimeline timeline) {

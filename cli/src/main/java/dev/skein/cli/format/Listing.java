@@ -98,9 +98,8 @@ public final class Listing<T> {
   /// Sorts the rows by a field, in [NaturalOrder].
   public Listing<T> sortBy(String name) {
     // Not Comparator.comparing: the startup cache can't hold its lambda.
-    rows.sort(
-        (a, b) ->
-            NaturalOrder.INSTANCE.compare(a.get(name).getAsString(), b.get(name).getAsString()));
+    rows.sort((a, b) ->
+        NaturalOrder.INSTANCE.compare(a.get(name).getAsString(), b.get(name).getAsString()));
     return this;
   }
 

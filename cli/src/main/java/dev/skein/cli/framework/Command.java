@@ -243,15 +243,14 @@ public sealed interface Command {
 
     /// As [#calls(ClientAction)], with another time limit for each answer.
     public Leaf calls(int timeoutSeconds, ClientAction action) {
-      return does(
-          (context, arguments) -> {
-            try (EngineClient client = context.client(timeoutSeconds)) {
-              if (flags.contains(Confirmation.STRICT)) {
-                Confirmation.ofLosses(context, arguments, client);
-              }
-              return action.run(context, arguments, client);
-            }
-          });
+      return does((context, arguments) -> {
+        try (EngineClient client = context.client(timeoutSeconds)) {
+          if (flags.contains(Confirmation.STRICT)) {
+            Confirmation.ofLosses(context, arguments, client);
+          }
+          return action.run(context, arguments, client);
+        }
+      });
     }
 
     /// Sets the action and completes the command.

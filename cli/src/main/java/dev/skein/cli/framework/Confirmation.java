@@ -34,11 +34,10 @@ public final class Confirmation {
             "This daemon or the leader is too old for --strict: upgrade the cluster.");
       }
       client.require(
-          new LossConsent(
-              losses -> {
-                losses.forEach(context::warn);
-                throw new FailureException("Nothing was changed, because of --strict.");
-              }));
+          new LossConsent(losses -> {
+            losses.forEach(context::warn);
+            throw new FailureException("Nothing was changed, because of --strict.");
+          }));
     } else if (context.terminal() && !arguments.is("dry-run")) {
       client.require(new LossConsent(losses -> warnFirst(context, arguments, losses)));
     }

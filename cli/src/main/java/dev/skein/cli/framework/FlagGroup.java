@@ -6,7 +6,7 @@ import java.util.List;
 /// effect on parsing.
 ///
 /// @param names flag names, separated by spaces. `NAME` also matches `NAME-add` and `NAME-rm`, and
-///     `PREFIX*` matches every name with that prefix.
+///   `PREFIX*` matches every name with that prefix.
 public record FlagGroup(String heading, String names) {
   /// Returns the flags that belong to this group, in their given order.
   public List<Flag> select(List<Flag> flags) {

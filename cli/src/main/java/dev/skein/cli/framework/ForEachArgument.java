@@ -54,12 +54,10 @@ public final class ForEachArgument {
 
   /// The action that removes objects below a path of the API, with `--force` if it is given.
   public static Command.ClientAction removing(String path) {
-    return calling(
-        (context, arguments, client, name) -> {
-          RequestTarget query =
-              RequestTarget.of(path, name).withSwitch("force", arguments.is("force"));
-          context.warnOf(client.delete(query.toString()));
-          context.println(name);
-        });
+    return calling((context, arguments, client, name) -> {
+      RequestTarget query = RequestTarget.of(path, name).withSwitch("force", arguments.is("force"));
+      context.warnOf(client.delete(query.toString()));
+      context.println(name);
+    });
   }
 }

@@ -3,8 +3,8 @@ package dev.skein.cli.framework;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Reads the tests of health checks. Each method throws
-/// [IllegalArgumentException] with the form that it wants.
+/// Reads the tests of health checks. Each method throws [IllegalArgumentException] with the form
+/// that it wants.
 public final class HealthCheckSyntax {
   private HealthCheckSyntax() {}
 

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param tag the image's name in the cluster
 /// @param source an absolute path. A plain image holds a directory's content at its root, and a
-///     file under the name [#FILE].
+///   file under the name [#FILE].
 /// @param keepsModes false for older nodes, where only modes make files readable for a task's user
 /// @param seeding set if the image is a seed with a manifest
 public record BindImage(String tag, Path source, boolean keepsModes, @Nullable Seeding seeding) {

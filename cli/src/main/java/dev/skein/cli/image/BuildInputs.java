@@ -61,12 +61,11 @@ record BuildInputs(BuildSpec build) {
   private static String expanded(String name, Map<String, String> args) {
     return VARIABLE
         .matcher(name)
-        .replaceAll(
-            use -> {
-              var value = args.getOrDefault(use.group(use.group(1) == null ? 2 : 1), "");
-              return Matcher.quoteReplacement(
-                  value.isEmpty() && use.group(3) != null ? use.group(3) : value);
-            });
+        .replaceAll(use -> {
+          var value = args.getOrDefault(use.group(use.group(1) == null ? 2 : 1), "");
+          return Matcher.quoteReplacement(
+              value.isEmpty() && use.group(3) != null ? use.group(3) : value);
+        });
   }
 
   private String dockerfile() throws IOException {

@@ -106,8 +106,7 @@ public final class BuilderExport implements Closeable {
   /// The remembered blobs that the cluster has, by their uncompressed digests.
   ///
   /// @param isNeeded limits the question, because the cluster keeps each blob that it is asked
-  ///     about
-  ///     for another hour, even if retention has removed its image
+  ///   about for another hour, even if retention has removed its image
   private Map<String, Blob> inCluster(Predicate<String> isNeeded) throws IOException {
     var blobs = new HashMap<String, Blob>();
     for (var line : cache.read(CACHE_ENTRY)) {

@@ -55,12 +55,11 @@ public record BuilderProgram(
     var process = Subprocess.of(program.toString()).arguments(arguments).noInput();
     // Variables that stay as they are keep their bytes in any locale.
     process.environment().keySet().retainAll(environment.keySet());
-    environment.forEach(
-        (name, value) -> {
-          if (!value.equals(System.getenv(name))) {
-            process.env(name, value);
-          }
-        });
+    environment.forEach((name, value) -> {
+      if (!value.equals(System.getenv(name))) {
+        process.env(name, value);
+      }
+    });
     return process;
   }
 

@@ -29,22 +29,17 @@ import org.jspecify.annotations.Nullable;
 public final class ContainerOptionTypes {
   /// A spec has an empty entrypoint as one empty word, and a Compose file as an empty list.
   static final OptionType ENTRYPOINT =
-      OptionType.COMMAND.written(
-          (container, field) -> {
-            List<String> words = container.texts(field);
-            return words.isEmpty()
-                ? JsonNull.INSTANCE
-                : words.equals(List.of("")) ? List.of() : words;
-          });
+      OptionType.COMMAND.written((container, field) -> {
+        List<String> words = container.texts(field);
+        return words.isEmpty() ? JsonNull.INSTANCE : words.equals(List.of("")) ? List.of() : words;
+      });
 
   /// The editor only removes variables. The commands add them, because a bare name takes its value
   /// from the client's environment.
   static final OptionType ENVIRONMENT =
       TEXTS
-          .edited(
-              (spec, path, arguments, flag) ->
-                  arguments.remove(
-                      flag + "-rm", name -> removeVariable(Json.array(spec, path), name)))
+          .edited((spec, path, arguments, flag) ->
+              arguments.remove(flag + "-rm", name -> removeVariable(Json.array(spec, path), name)))
           .read(given -> Optional.of(environment(given)))
           .written((container, field) -> environment(container.texts(field)))
           .shownJoined(" ");
@@ -55,27 +50,24 @@ public final class ContainerOptionTypes {
   static final OptionType HOST_PID =
       OptionType.SWITCH
           .flagged(Flag.choice("", "", "private", "host"))
-          .edited(
-              (spec, path, arguments, flag) ->
-                  arguments.texts(flag).forEach(pid -> Json.set(spec, path, pid.equals("host"))))
+          .edited((spec, path, arguments, flag) ->
+              arguments.texts(flag).forEach(pid -> Json.set(spec, path, pid.equals("host"))))
           .read(given -> Optional.of(isHostPid(given)))
           .written((container, field) -> container.flag(field) ? "host" : "");
 
   static final OptionType OOM_SCORE =
       OptionType.single(OptionType.Kind.INTEGER, "int", Long::valueOf)
-          .parsed(
-              text ->
-                  Long.valueOf(match("-?\\d{1,4}", text, "a number from -1000 to 1000").group()));
+          .parsed(text ->
+              Long.valueOf(match("-?\\d{1,4}", text, "a number from -1000 to 1000").group()));
 
   /// The old driver's options go with it.
   static final OptionType LOG_DRIVER =
-      OptionType.TEXT.edited(
-          (spec, path, arguments, flag) -> {
-            if (arguments.has(flag)) {
-              Json.object(spec, "TaskTemplate").remove("LogDriver");
-              arguments.copy(flag, spec, path);
-            }
-          });
+      OptionType.TEXT.edited((spec, path, arguments, flag) -> {
+        if (arguments.has(flag)) {
+          Json.object(spec, "TaskTemplate").remove("LogDriver");
+          arguments.copy(flag, spec, path);
+        }
+      });
 
   /// Lines of `/etc/hosts`: `ADDRESS NAME...`.
   static final OptionType HOSTS =
@@ -96,9 +88,8 @@ public final class ContainerOptionTypes {
   static final OptionType DEVICES =
       OptionType.messages(ContainerOptionTypes::device, "PathOnHost")
           .readEach(given -> Optional.of(device(given)))
-          .written(
-              (container, field) ->
-                  container.each(field).stream().map(ContainerOptionTypes::deviceText).toList())
+          .written((container, field) ->
+              container.each(field).stream().map(ContainerOptionTypes::deviceText).toList())
           .shownEach((sheet, label, device) -> sheet.inner(label, Json.text(device, "PathOnHost")));
 
   /// Mounts have no Compose key in the table, because they refer to the project's volumes.

@@ -146,26 +146,23 @@ record OptionType(
   /// @param removedKey finds the key in a value of the `-rm` flag
   static OptionType pairs(UnaryOperator<String> removedKey) {
     return single(Kind.MAP, "list", KeyValue::parse)
-        .repeated(
-            (spec, path, arguments, flag) -> {
-              JsonObject map = Json.object(spec, path);
-              arguments.remove(flag + "-rm", gone -> map.remove(removedKey.apply(gone)) != null);
-              arguments.copyPairs(flag, spec, path);
-              arguments.copyPairs(flag + "-add", spec, path);
-            })
-        .read(
-            given -> {
-              JsonObject map = new JsonObject();
-              given.pairs().forEach(map::addProperty);
-              return Optional.of(map);
-            })
-        .shown(
-            (sheet, label, map) -> {
-              sheet.section(label);
-              for (var pair : map.getAsJsonObject().entrySet()) {
-                sheet.item(pair.getKey() + "=" + pair.getValue().getAsString());
-              }
-            });
+        .repeated((spec, path, arguments, flag) -> {
+          JsonObject map = Json.object(spec, path);
+          arguments.remove(flag + "-rm", gone -> map.remove(removedKey.apply(gone)) != null);
+          arguments.copyPairs(flag, spec, path);
+          arguments.copyPairs(flag + "-add", spec, path);
+        })
+        .read(given -> {
+          JsonObject map = new JsonObject();
+          given.pairs().forEach(map::addProperty);
+          return Optional.of(map);
+        })
+        .shown((sheet, label, map) -> {
+          sheet.section(label);
+          for (var pair : map.getAsJsonObject().entrySet()) {
+            sheet.item(pair.getKey() + "=" + pair.getValue().getAsString());
+          }
+        });
   }
 
   /// Returns this type with another name of the value in the help.
@@ -203,12 +200,11 @@ record OptionType(
 
   /// Returns this type with a reader for each item of a Compose list.
   OptionType readEach(Function<ComposeKey, Optional<? extends JsonElement>> item) {
-    return read(
-        given -> {
-          JsonArray list = new JsonArray();
-          given.items().forEach(each -> item.apply(each).ifPresent(list::add));
-          return Optional.of(list);
-        });
+    return read(given -> {
+      JsonArray list = new JsonArray();
+      given.items().forEach(each -> item.apply(each).ifPresent(list::add));
+      return Optional.of(list);
+    });
   }
 
   OptionType written(BiFunction<UnreadFields, String, Object> other) {
@@ -221,24 +217,22 @@ record OptionType(
 
   /// Returns this type with a printer for each entry of the list.
   OptionType shownEach(Printer entry) {
-    return shown(
-        (sheet, label, list) -> {
-          for (JsonElement each : list.getAsJsonArray()) {
-            entry.print(sheet, label, each);
-          }
-        });
+    return shown((sheet, label, list) -> {
+      for (JsonElement each : list.getAsJsonArray()) {
+        entry.print(sheet, label, each);
+      }
+    });
   }
 
   /// Returns this type with all texts of the list on one line.
   OptionType shownJoined(String separator) {
-    return shown(
-        (sheet, label, list) -> {
-          StringJoiner line = new StringJoiner(separator);
-          for (JsonElement each : list.getAsJsonArray()) {
-            line.add(each.getAsString());
-          }
-          sheet.innerIf(label, line.toString());
-        });
+    return shown((sheet, label, list) -> {
+      StringJoiner line = new StringJoiner(separator);
+      for (JsonElement each : list.getAsJsonArray()) {
+        line.add(each.getAsString());
+      }
+      sheet.innerIf(label, line.toString());
+    });
   }
 
   private OptionType shownIfPositive(LongFunction<String> text) {

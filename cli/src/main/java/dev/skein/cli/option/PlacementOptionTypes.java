@@ -25,12 +25,11 @@ final class PlacementOptionTypes {
       OptionType.single(OptionType.Kind.MESSAGES, "pref", text -> text)
           .repeated(PlacementOptionTypes::editPreferences)
           .readEach(given -> Optional.of(preference(given.get("spread").text())))
-          .written(
-              (placement, field) ->
-                  placement.each(field).stream()
-                      .map(each -> each.at("Spread").take("SpreadDescriptor"))
-                      .map(label -> new YamlMapping().put("spread", label))
-                      .toList())
+          .written((placement, field) ->
+              placement.each(field).stream()
+                  .map(each -> each.at("Spread").take("SpreadDescriptor"))
+                  .map(label -> new YamlMapping().put("spread", label))
+                  .toList())
           .shownEach((sheet, label, each) -> sheet.inner(label, Json.text(each, SPREAD)));
 
   static final OptionType GENERIC_RESOURCES =
@@ -112,9 +111,8 @@ final class PlacementOptionTypes {
     return all.stream()
         .filter(each -> each.has("DiscreteResourceSpec"))
         .map(each -> each.at("DiscreteResourceSpec"))
-        .map(
-            each ->
-                new YamlMapping().put("kind", each.take("Kind")).put("value", each.take("Value")))
+        .map(each ->
+            new YamlMapping().put("kind", each.take("Kind")).put("value", each.take("Value")))
         .map(each -> new YamlMapping().put("discrete_resource_spec", each))
         .toList();
   }

@@ -28,17 +28,13 @@ final class SecurityOptionTypes {
       OptionType.TEXTS
           .parsed(SecurityOptionTypes::capability)
           .read(given -> Optional.of(capabilities(given)))
-          .written(
-              (container, field) ->
-                  container.texts(field).stream()
-                      .map(name -> name.replaceFirst("^CAP_", ""))
-                      .toList());
+          .written((container, field) ->
+              container.texts(field).stream().map(name -> name.replaceFirst("^CAP_", "")).toList());
 
   /// The editor applies `--cap-drop` too, because each flag changes both lists.
   static final OptionType ADDED_CAPABILITIES =
-      CAPABILITIES.edited(
-          (spec, _, arguments, _) ->
-              editCapabilities(spec, arguments.texts("cap-add"), arguments.texts("cap-drop")));
+      CAPABILITIES.edited((spec, _, arguments, _) ->
+          editCapabilities(spec, arguments.texts("cap-add"), arguments.texts("cap-drop")));
 
   static final OptionType DROPPED_CAPABILITIES = CAPABILITIES.edited((_, _, _, _) -> {});
 
@@ -48,20 +44,18 @@ final class SecurityOptionTypes {
               OptionType.Kind.MESSAGE,
               "list",
               text -> privilege(SecurityOption.parse(text), Path::of))
-          .repeated(
-              (spec, path, arguments, flag) -> {
-                for (JsonObject field : arguments.all(flag, JsonObject.class)) {
-                  Json.make(spec, path).asMap().putAll(field.asMap());
-                }
-              })
+          .repeated((spec, path, arguments, flag) -> {
+            for (JsonObject field : arguments.all(flag, JsonObject.class)) {
+              Json.make(spec, path).asMap().putAll(field.asMap());
+            }
+          })
           .read(SecurityOptionTypes::privileges)
           .written((container, field) -> options(container.at(field)))
-          .shown(
-              (sheet, _, privileges) -> {
-                sheet.innerIf("NoNewPrivileges", Json.text(privileges, "NoNewPrivileges"));
-                sheet.innerIf("Seccomp", Json.text(privileges, "Seccomp.Mode"));
-                sheet.innerIf("AppArmor", Json.text(privileges, "AppArmor.Mode"));
-              });
+          .shown((sheet, _, privileges) -> {
+            sheet.innerIf("NoNewPrivileges", Json.text(privileges, "NoNewPrivileges"));
+            sheet.innerIf("Seccomp", Json.text(privileges, "Seccomp.Mode"));
+            sheet.innerIf("AppArmor", Json.text(privileges, "AppArmor.Mode"));
+          });
 
   private SecurityOptionTypes() {}
 

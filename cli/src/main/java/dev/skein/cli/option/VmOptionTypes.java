@@ -27,37 +27,32 @@ final class VmOptionTypes {
           .named("file")
           .edited(VmOptionTypes::editKeys)
           .read(VmOptionTypes::keys)
-          .shownEach(
-              (sheet, label, key) ->
-                  sheet.inner(label, key.getAsString().replaceFirst("AAAA\\S+(\\S{12})", "…$1")));
+          .shownEach((sheet, label, key) ->
+              sheet.inner(label, key.getAsString().replaceFirst("AAAA\\S+(\\S{12})", "…$1")));
 
   /// The flag names a file, and the Compose key has the text.
   static final OptionType USER_DATA =
       OptionType.TEXT
           .named("file")
           .edited(VmOptionTypes::editUserData)
-          .shown(
-              (sheet, label, text) -> {
-                int bytes = text.getAsString().getBytes(StandardCharsets.UTF_8).length;
-                sheet.innerIf(label, bytes, HumanUnits::bytes);
-              });
+          .shown((sheet, label, text) -> {
+            int bytes = text.getAsString().getBytes(StandardCharsets.UTF_8).length;
+            sheet.innerIf(label, bytes, HumanUnits::bytes);
+          });
 
   static final OptionType USER_DATA_FILE =
-      OptionType.TEXT.read(
-          given ->
-              readFile(
-                  given, file -> VmValues.userData(given.project().file(file, "use user_data"))));
+      OptionType.TEXT.read(given ->
+          readFile(given, file -> VmValues.userData(given.project().file(file, "use user_data"))));
 
   /// The flags replace all earlier arguments, and a single empty one stands for none.
   static final OptionType QEMU_ARGUMENTS =
       OptionType.TEXTS
-          .edited(
-              (spec, path, arguments, flag) -> {
-                List<String> words = arguments.texts(flag);
-                if (!words.isEmpty()) {
-                  Json.set(spec, path, words.equals(List.of("")) ? List.of() : words);
-                }
-              })
+          .edited((spec, path, arguments, flag) -> {
+            List<String> words = arguments.texts(flag);
+            if (!words.isEmpty()) {
+              Json.set(spec, path, words.equals(List.of("")) ? List.of() : words);
+            }
+          })
           .shownJoined(" ");
 
   private VmOptionTypes() {}
@@ -118,13 +113,12 @@ final class VmOptionTypes {
   /// Reads the file that a Compose key names. Its path may start with `~/`.
   private static <T> Optional<T> readFile(ComposeKey given, FileParser<T> parser) {
     var home = given.project().variables().getOrDefault("HOME", "~");
-    return given.read(
-        path -> {
-          try {
-            return parser.parse(path.startsWith("~/") ? home + path.substring(1) : path);
-          } catch (IOException e) {
-            throw new IllegalArgumentException(FailureMessages.message(e), e);
-          }
-        });
+    return given.read(path -> {
+      try {
+        return parser.parse(path.startsWith("~/") ? home + path.substring(1) : path);
+      } catch (IOException e) {
+        throw new IllegalArgumentException(FailureMessages.message(e), e);
+      }
+    });
   }
 }

@@ -25,11 +25,10 @@ public final class VolumeOptions {
 
   /// A Compose file has a list, or one text as the flag has.
   private static final OptionType BACKUP_COMMAND =
-      COMMAND.read(
-          given ->
-              given.value() instanceof ComposeValue.Scalar
-                  ? given.read(CommandWords::split)
-                  : Optional.of(given.texts()));
+      COMMAND.read(given ->
+          given.value() instanceof ComposeValue.Scalar
+              ? given.read(CommandWords::split)
+              : Optional.of(given.texts()));
 
   /// `VolumeBackupFlags` shows the rows without a label, with their effective values.
   public static final OptionGroup BACKUP_ROWS =

@@ -25,12 +25,11 @@ public final class LiveLines {
     if (context.terminal()) {
       redraw(fitting(List.copyOf(lines.values())));
     } else {
-      lines.forEach(
-          (subject, line) -> {
-            if (!line.equals(shown.put(subject, line))) {
-              context.printOneLine(line);
-            }
-          });
+      lines.forEach((subject, line) -> {
+        if (!line.equals(shown.put(subject, line))) {
+          context.printOneLine(line);
+        }
+      });
     }
     context.out().flush();
   }

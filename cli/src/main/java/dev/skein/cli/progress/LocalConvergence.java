@@ -21,7 +21,7 @@ final class LocalConvergence {
   private LocalConvergence() {}
 
   /// @param justChanged whether the managers may not have begun the update yet, which replaces even
-  ///     tasks that have ended for good
+  ///   tasks that have ended for good
   static ServiceConvergence convergence(
       EngineClient client, ConvergenceRequest request, boolean justChanged) throws IOException {
     String id = request.getRef();

@@ -14,8 +14,8 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/// A client that stays for some minutes and runs its user's short commands: even an empty JVM
-/// takes longer to start than Docker's client takes for a whole command.
+/// A client that stays for some minutes and runs its user's short commands: even an empty JVM takes
+/// longer to start than Docker's client takes for a whole command.
 ///
 /// It is only a shortcut. If it declines a [ResidentRequest], dies or hangs, the launcher starts a
 /// JVM as usual, unless a change may have been sent: see [LauncherChannel].

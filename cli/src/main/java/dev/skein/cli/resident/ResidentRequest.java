@@ -19,8 +19,8 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/// A launcher's request to run its command. The words, the environment and the caller's rights
-/// come from `/proc`.
+/// A launcher's request to run its command. The words, the environment and the caller's rights come
+/// from `/proc`.
 ///
 /// Until the command sends a change, anything but a success without warnings declines the call.
 ///

@@ -49,7 +49,7 @@ public record KeyValue(String key, String value) {
   /// Reads an environment file: one variable per line, with `#` for comment lines.
   ///
   /// @throws IOException if the file is unreadable, too long or has an invalid line; the message
-  ///     names the file and the line
+  ///   names the file and the line
   public static List<String> environmentFile(Path file, Map<String, String> here)
       throws IOException {
     List<String> variables = new ArrayList<>();

@@ -15,8 +15,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/// Makes qcow2 files with qemu-img, which never guesses a format and never sees a path that a
-/// disk names.
+/// Makes qcow2 files with qemu-img, which never guesses a format and never sees a path that a disk
+/// names.
 final class DiskConverter {
   private static final long VIRTUAL_BYTES_MAX = 4L << 40;
   private static final String OPTIONS = "compat=1.1,cluster_size=65536";

@@ -120,15 +120,14 @@ public final class ImportWorkspace {
     var command = Subprocess.of(tool.program().toString(), "-dc", limit);
     var process = workspace.start(command.stderr(Redirect.to(errors.toFile())));
     var fed =
-        CompletableFuture.supplyAsync(
-            () -> {
-              try (var input = process.getOutputStream()) {
-                Blob.copy(() -> in, input);
-                return "";
-              } catch (IOException e) {
-                return e.toString();
-              }
-            });
+        CompletableFuture.supplyAsync(() -> {
+          try (var input = process.getOutputStream()) {
+            Blob.copy(() -> in, input);
+            return "";
+          } catch (IOException e) {
+            return e.toString();
+          }
+        });
     Blob.copy(process::getInputStream, out);
     var problem =
         process.onExit().join().exitValue() == 0

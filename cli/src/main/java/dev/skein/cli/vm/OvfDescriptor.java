@@ -151,11 +151,10 @@ public final class OvfDescriptor {
         .limit(1)
         .flatMap(section -> section.all("Item", "StorageItem", "EthernetPortItem").stream())
         .filter(item -> !item.attribute("bound").matches("min|max"))
-        .filter(
-            item -> {
-              var wanted = item.attribute("configuration");
-              return wanted.isEmpty() || List.of(wanted.split(" ")).contains(chosen);
-            })
+        .filter(item -> {
+          var wanted = item.attribute("configuration");
+          return wanted.isEmpty() || List.of(wanted.split(" ")).contains(chosen);
+        })
         .toList();
   }
 
@@ -263,12 +262,11 @@ public final class OvfDescriptor {
     }
     var isVirtio = model.matches("(?i)virtio-?scsi");
     return known(model, BUSES)
-        .orElseGet(
-            () ->
-                replaced(
-                    "disk controller",
-                    model,
-                    isVirtio ? DiskBus.DISK_BUS_VIRTIO : DiskBus.DISK_BUS_SATA));
+        .orElseGet(() ->
+            replaced(
+                "disk controller",
+                model,
+                isVirtio ? DiskBus.DISK_BUS_VIRTIO : DiskBus.DISK_BUS_SATA));
   }
 
   /// An appliance may list all the models that it runs on.

@@ -101,13 +101,11 @@ public final class WhoamiCommand {
           Thread.ofPlatform()
               .daemon()
               .name("signals")
-              .start(
-                  () -> {
-                    if (context.interrupts().await(FOREVER_NANOS)) {
-                      asked.complete(
-                          grace == null ? DrainTimes.soon(endMs) : DrainTimes.within(endMs));
-                    }
-                  });
+              .start(() -> {
+                if (context.interrupts().await(FOREVER_NANOS)) {
+                  asked.complete(grace == null ? DrainTimes.soon(endMs) : DrainTimes.within(endMs));
+                }
+              });
       Thread drain =
           Thread.ofPlatform().daemon().name("drain").start(() -> drainWhenAsked(asked, server));
       server.serve();

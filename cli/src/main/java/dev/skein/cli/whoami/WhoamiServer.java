@@ -198,6 +198,7 @@ public final class WhoamiServer implements Closeable {
     private final java.util.concurrent.CountDownLatch ended =
         new java.util.concurrent.CountDownLatch(1);
     private volatile boolean busy;
+
     /// Whether the last answer allowed another request.
     private boolean keepAlive = true;
 

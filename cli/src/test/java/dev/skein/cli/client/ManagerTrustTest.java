@@ -35,13 +35,9 @@ class ManagerTrustTest {
     check(manager(issuer, now), root);
 
     var other = new InternalRouteCa(InternalRouteCa.create("c", now, random), random);
-    assertThatThrownBy(
-            () ->
-                check(
-                    other
-                        .issueForManager(List.of("m1"), now)
-                        .chain()
-                        .toArray(X509Certificate[]::new)))
+    assertThatThrownBy(() ->
+            check(
+                other.issueForManager(List.of("m1"), now).chain().toArray(X509Certificate[]::new)))
         .hasMessageContaining("not from the token's cluster");
     assertThatThrownBy(() -> check(manager(other, now), root))
         .hasMessageContaining("not from the token's cluster");

@@ -114,11 +114,10 @@ class AdviceTest {
     assertThat(rejected).contains("backup-include", "constraint");
     assertThat(messages(List.of("manager", "proto", "worker")))
         .filteredOn(message -> message.contains(" "))
-        .filteredOn(
-            message ->
-                optionsIn(message).stream()
-                    .anyMatch(
-                        name -> rejected.contains(name) && !message.contains("--" + name + "-add")))
+        .filteredOn(message ->
+            optionsIn(message).stream()
+                .anyMatch(
+                    name -> rejected.contains(name) && !message.contains("--" + name + "-add")))
         .isEmpty();
   }
 

@@ -62,12 +62,11 @@ class GatewayTest {
           var client = new Socket("127.79.0.3", port);
           var served = server.accept()) {
         Thread.startVirtualThread(
-            new FutureTask<>(
-                () -> {
-                  client.getOutputStream().write(sent);
-                  client.shutdownOutput();
-                  return true;
-                }));
+            new FutureTask<>(() -> {
+              client.getOutputStream().write(sent);
+              client.shutdownOutput();
+              return true;
+            }));
         var received = new ByteArrayOutputStream();
         var piece = new byte[64];
         for (int count; (count = served.getInputStream().read(piece)) >= 0; ) {

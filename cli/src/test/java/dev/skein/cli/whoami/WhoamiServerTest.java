@@ -55,14 +55,13 @@ class WhoamiServerTest {
             exitCode::complete);
     thread =
         Thread.ofPlatform()
-            .start(
-                () -> {
-                  try {
-                    server.serve();
-                  } catch (IOException e) {
-                    throw new java.io.UncheckedIOException(e);
-                  }
-                });
+            .start(() -> {
+              try {
+                server.serve();
+              } catch (IOException e) {
+                throw new java.io.UncheckedIOException(e);
+              }
+            });
   }
 
   @AfterEach
@@ -155,14 +154,13 @@ class WhoamiServerTest {
   }
 
   private CompletableFuture<Boolean> drain(long quietMs, long busyMs) {
-    return CompletableFuture.supplyAsync(
-        () -> {
-          try {
-            return server.drain(quietMs, busyMs);
-          } catch (IOException | InterruptedException e) {
-            throw new IllegalStateException(e);
-          }
-        });
+    return CompletableFuture.supplyAsync(() -> {
+      try {
+        return server.drain(quietMs, busyMs);
+      } catch (IOException | InterruptedException e) {
+        throw new IllegalStateException(e);
+      }
+    });
   }
 
   private static String ask(Socket socket, BufferedReader in) throws IOException {

@@ -28,8 +28,8 @@ final class TokenUseRecorder {
   /// A token causes at most one write in this time.
   private static final Duration PERIOD = Duration.ofDays(1);
 
-  /// A token causes at most one call in this time, also if the leader can't store its use, or has
-  /// a different time.
+  /// A token causes at most one call in this time, also if the leader can't store its use, or has a
+  /// different time.
   private static final Duration PAUSE = Duration.ofMinutes(1);
 
   private static final long PATIENCE_SECONDS = 10;

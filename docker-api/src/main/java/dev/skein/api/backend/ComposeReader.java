@@ -17,12 +17,12 @@ import java.util.function.Predicate;
 /// The client's reader of Compose files, which sees nothing of this machine.
 @FunctionalInterface
 public interface ComposeReader {
-  /// Returns the request that `skein stack deploy` would send, with the text to save. Adds
-  /// warnings and errors to `result`. After an error, the request is useless.
+  /// Returns the request that `skein stack deploy` would send, with the text to save. Adds warnings
+  /// and errors to `result`. After an error, the request is useless.
   DeployStackRequest read(PastedCompose pasted, Target target, ComposeResult.Builder result);
 
-  /// Returns the saved text with placeholders for the values of secrets. [#read] accepts these.
-  /// A reader that can't tell secrets from other values returns no variables.
+  /// Returns the saved text with placeholders for the values of secrets. [#read] accepts these. A
+  /// reader that can't tell secrets from other values returns no variables.
   default PastedText reopen(Target target) {
     return target.saved().toBuilder().clearVariables().build();
   }

@@ -54,11 +54,10 @@ public final class TaskHostnames {
   private static Stream<Task> tasks(ClusterState state, Service service, String hostname) {
     return service.getIdentitiesList().stream()
         .filter(identity -> identity.getHostname().equals(hostname))
-        .flatMap(
-            identity ->
-                (identity.getNodeId().isEmpty()
-                        ? state.tasksOfSlot(service.getId(), identity.getSlot())
-                        : state.tasksOfServiceOnNode(service.getId(), identity.getNodeId()))
-                    .stream());
+        .flatMap(identity ->
+            (identity.getNodeId().isEmpty()
+                    ? state.tasksOfSlot(service.getId(), identity.getSlot())
+                    : state.tasksOfServiceOnNode(service.getId(), identity.getNodeId()))
+                .stream());
   }
 }

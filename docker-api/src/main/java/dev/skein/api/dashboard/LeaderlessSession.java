@@ -61,17 +61,16 @@ final class LeaderlessSession implements Responder {
   /// leader back has its response.
   Authenticator.Subscription watch(Runnable end) {
     var watcher =
-        Thread.startVirtualThread(
-            () -> {
-              var isOver = false;
-              while (!isOver && !Thread.currentThread().isInterrupted()) {
-                isOver = admin() == null && calls.get() == 0;
-                Wait.pause(LOOK);
-              }
-              if (isOver) {
-                end.run();
-              }
-            });
+        Thread.startVirtualThread(() -> {
+          var isOver = false;
+          while (!isOver && !Thread.currentThread().isInterrupted()) {
+            isOver = admin() == null && calls.get() == 0;
+            Wait.pause(LOOK);
+          }
+          if (isOver) {
+            end.run();
+          }
+        });
     return watcher::interrupt;
   }
 }

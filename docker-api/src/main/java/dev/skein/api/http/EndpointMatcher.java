@@ -24,7 +24,7 @@ public final class EndpointMatcher implements Responder {
   /// Answers a request.
   ///
   /// @throws dev.skein.api.http.ApiException 404 without a matching route, 400 for a malformed URI
-  ///     or an unsupported version
+  ///   or an unsupported version
   @Override
   public Response answer(RequestHead head, ByteString body) throws Exception {
     var method = head.method();

@@ -17,7 +17,7 @@ public final class ErrorResponses {
   /// Returns the response to a failed request.
   ///
   /// @param change whether the request makes a change: then 504 says that it may have been made,
-  ///     and 503 that it was not
+  ///   and 503 that it was not
   public static Response answer(Throwable failure, boolean change) {
     return switch (failure) {
       case ApiException e when !e.headers().isEmpty() -> withHeaders(e);

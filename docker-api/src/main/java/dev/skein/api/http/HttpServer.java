@@ -91,7 +91,7 @@ public final class HttpServer implements AutoCloseable {
   }
 
   /// @param holder names the user of an `Authorization` header without blocking; null unless
-  ///     clients without a valid one are [AnonymousConnections]
+  ///   clients without a valid one are [AnonymousConnections]
   public HttpServer(
       ApiLimits limits,
       Responder responder,
@@ -265,11 +265,10 @@ public final class HttpServer implements AutoCloseable {
             .schedule(() -> disconnect(connection), REFUSAL_SECONDS, TimeUnit.SECONDS);
     connection
         .closeFuture()
-        .addListener(
-            ended -> {
-              refusals--;
-              late.cancel(false);
-            });
+        .addListener(ended -> {
+          refusals--;
+          late.cancel(false);
+        });
     var _ = connection.writeAndFlush(Unpooled.copiedBuffer(refusal(), UTF_8));
   }
 

@@ -157,14 +157,13 @@ final class RequestExecution implements Runnable {
     // One task, because each step from this thread would wake the event loop.
     channel
         .eventLoop()
-        .execute(
-            () -> {
-              var written = channel.writeAndFlush(response);
-              if (!written.isDone()) {
-                closeUnlessTaken(written, server.limits().writeTimeout());
-              }
-              written.addListener(ignored -> finished(written));
-            });
+        .execute(() -> {
+          var written = channel.writeAndFlush(response);
+          if (!written.isDone()) {
+            closeUnlessTaken(written, server.limits().writeTimeout());
+          }
+          written.addListener(ignored -> finished(written));
+        });
   }
 
   private void closeUnlessTaken(ChannelFuture written, Duration timeout) {
@@ -192,11 +191,10 @@ final class RequestExecution implements Runnable {
     var _ = channel.writeAndFlush(head);
     try {
       if (!method.equals(HttpMethod.HEAD)) {
-        context.call(
-            () -> {
-              stream.body().writeTo(this::write);
-              return null;
-            });
+        context.call(() -> {
+          stream.body().writeTo(this::write);
+          return null;
+        });
       }
     } catch (Exception e) {
       if (!clientGone) {
@@ -207,14 +205,13 @@ final class RequestExecution implements Runnable {
       return;
     }
     var written = channel.writeAndFlush(LastHttpContent.EMPTY_LAST_CONTENT);
-    written.addListener(
-        ignored -> {
-          if (chunked) {
-            finished(written);
-          } else {
-            var _ = channel.close();
-          }
-        });
+    written.addListener(ignored -> {
+      if (chunked) {
+        finished(written);
+      } else {
+        var _ = channel.close();
+      }
+    });
   }
 
   private void upgrade(Response.Upgraded upgraded) {
@@ -226,11 +223,10 @@ final class RequestExecution implements Runnable {
       head.headers().set(CONNECTION, "Upgrade").set(UPGRADE, "tcp");
     }
     try (var raw = HijackedConnection.after(head, channel)) {
-      context.call(
-          () -> {
-            upgraded.dialogue().hold(raw, bytes -> writeRaw(raw, bytes));
-            return null;
-          });
+      context.call(() -> {
+        upgraded.dialogue().hold(raw, bytes -> writeRaw(raw, bytes));
+        return null;
+      });
     } catch (Exception e) {
       if (!clientGone) {
         LOG.warn("the upgraded connection {} broke off: {}", uri, e.toString());
@@ -240,11 +236,10 @@ final class RequestExecution implements Runnable {
 
   private void hold(WebSocket.Talk talk) {
     try (var socket = WebSocket.accept(request, channel)) {
-      context.call(
-          () -> {
-            talk.hold(socket);
-            return null;
-          });
+      context.call(() -> {
+        talk.hold(socket);
+        return null;
+      });
     } catch (IOException gone) {
       LOG.debug("a WebSocket broke off", gone);
     } catch (Exception e) {

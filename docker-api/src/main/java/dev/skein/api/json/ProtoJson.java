@@ -49,9 +49,9 @@ public final class ProtoJson {
   /// clients send many of them.
   ///
   /// @param ignoresUnknown whether to skip fields unknown to both Skein and Docker, whatever their
-  ///     value
+  ///   value
   /// @throws ApiException 400 with the field's path if it is unknown or unsupported, has the wrong
-  ///     type, or is out of range
+  ///   type, or is out of range
   @SuppressWarnings("unchecked") // A message's builder builds that message.
   public static <M extends Message> M fromJson(
       JsonObject json, M prototype, boolean ignoresUnknown) {

@@ -57,9 +57,9 @@ public record Operation<Q extends Message, A>(
   /// Begins to declare an operation.
   ///
   /// @param route the method, the path and all parameters of the query, as in `DELETE
-  ///     /images/{name...}?force&noprune`
+  ///   /images/{name...}?force&noprune`
   /// @param action unique, and the operation's name in the audit log. The word before its first dot
-  ///     says what kind of object the path names: `service.update`.
+  ///   says what kind of object the path names: `service.update`.
   public static OperationBuilder<Empty> operation(String route, String action, AccessLevel access) {
     var words = List.of(route.split("[ ?&]"));
     var method = words.getFirst();

@@ -10,11 +10,10 @@ import org.junit.jupiter.api.Test;
 class JsonListingTest {
   private final List<String> written = new ArrayList<>();
   private final JsonListing<String> listing =
-      new JsonListing<>(
-          item -> {
-            written.add(item);
-            return new JsonPrimitive(item);
-          });
+      new JsonListing<>(item -> {
+        written.add(item);
+        return new JsonPrimitive(item);
+      });
 
   @Test
   void onlyWhatTheLastWholeListLackedIsWritten() {

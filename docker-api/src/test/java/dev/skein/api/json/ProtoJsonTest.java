@@ -254,10 +254,9 @@ class ProtoJsonTest {
             ProtoJson.fromJson(json("{\"Name\":\"a\",\"Nobodys\":{\"x\":1}}"), spec, true)
                 .getName())
         .isEqualTo("a");
-    assertThatThrownBy(
-            () ->
-                ProtoJson.fromJson(
-                    json("{\"TaskTemplate\":{\"PluginSpec\":{\"Name\":\"n\"}}}"), spec, true))
+    assertThatThrownBy(() ->
+            ProtoJson.fromJson(
+                json("{\"TaskTemplate\":{\"PluginSpec\":{\"Name\":\"n\"}}}"), spec, true))
         .hasMessageContaining("PluginSpec is not supported yet");
   }
 

@@ -102,7 +102,7 @@ final class CgroupClaim {
   /// Removes the directories of dead daemons, as far as they have no processes.
   ///
   /// @param tops the parent directories of all daemons' cgroups; a daemon locks its own in one of
-  ///     them
+  ///   them
   static void sweep(List<Path> tops) throws IOException {
     var daemons = new HashSet<String>();
     for (var top : tops) {

@@ -75,17 +75,16 @@ public sealed interface ProcessContainment permits CgroupV1, CgroupV2, SessionTr
       throws IOException {
     return Wait.upTo(limit)
         .uninterruptibly()
-        .until(
-            () -> {
-              try {
-                return !kill(taskId, main);
-              } catch (IOException e) {
-                // runc removes a container's cgroup as soon as its processes have died.
-                if (processes(taskId, main).isEmpty()) {
-                  return true;
-                }
-                throw e;
-              }
-            });
+        .until(() -> {
+          try {
+            return !kill(taskId, main);
+          } catch (IOException e) {
+            // runc removes a container's cgroup as soon as its processes have died.
+            if (processes(taskId, main).isEmpty()) {
+              return true;
+            }
+            throw e;
+          }
+        });
   }
 }

@@ -35,8 +35,8 @@ import org.jspecify.annotations.Nullable;
 /// Thread-safe, also with several stores on one directory. A method that is given a malformed
 /// digest throws [IllegalArgumentException].
 public final class BlobStore {
-  /// What writes leave free on the disk, for Raft's log and the tasks. A small disk keeps less;
-  /// see [#reserve(Path)].
+  /// What writes leave free on the disk, for Raft's log and the tasks. A small disk keeps less; see
+  /// [#reserve(Path)].
   public static final long RESERVE_BYTES = 512L << 20;
 
   /// The size of a blob that a client uploads, which may be the disk of a virtual machine.

@@ -61,12 +61,11 @@ public final class TreeWalk {
       return visitor.miss(path);
     }
     try (var directory = root.descend(PathNames.of(path))) {
-      directory.list(
-          name -> {
-            if (!visit(directory, name, path.isEmpty() ? name : path + "/" + name)) {
-              throw new Stop();
-            }
-          });
+      directory.list(name -> {
+        if (!visit(directory, name, path.isEmpty() ? name : path + "/" + name)) {
+          throw new Stop();
+        }
+      });
       return true;
     } catch (Stop _) {
       return false;

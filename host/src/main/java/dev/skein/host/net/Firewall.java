@@ -220,9 +220,8 @@ public final class Firewall {
               : "insert rule %s position %d"
                   .formatted(name(chain), chain.rules().get(before.size()).handle());
       var script = new StringBuilder(accept(command, prefix, wanted));
-      mine.forEach(
-          rule ->
-              script.append("delete rule %s handle %d\n".formatted(name(chain), rule.handle())));
+      mine.forEach(rule ->
+          script.append("delete rule %s handle %d\n".formatted(name(chain), rule.handle())));
       host.nft(script.toString());
     }
   }

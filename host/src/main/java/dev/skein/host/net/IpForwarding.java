@@ -77,12 +77,11 @@ public final class IpForwarding {
 
   private static boolean isNeeded(Namespace host) throws IOException {
     return host.links().stream()
-        .anyMatch(
-            link ->
-                link.startsWith("skt")
-                    || link.startsWith("skw")
-                    || link.startsWith(LOCAL_CLUSTER)
-                    || link.equals("skmesh"));
+        .anyMatch(link ->
+            link.startsWith("skt")
+                || link.startsWith("skw")
+                || link.startsWith(LOCAL_CLUSTER)
+                || link.equals("skmesh"));
   }
 
   private static boolean isGuarded(Namespace host) {

@@ -88,23 +88,22 @@ public final class Ipv6Forwarding {
   }
 
   private static void set(Namespace host, String value) throws IOException {
-    host.call(
-        () -> {
-          var former = new LinkedHashMap<Path, String>();
-          try {
-            for (var link : FileTree.list(LINKS)) {
-              if (!link.endsWith("all")) {
-                keepRole(link, former);
-              }
-            }
-            write(SETTING, value);
-          } finally {
-            for (var entry : former.entrySet()) {
-              write(entry.getKey(), entry.getValue());
-            }
+    host.call(() -> {
+      var former = new LinkedHashMap<Path, String>();
+      try {
+        for (var link : FileTree.list(LINKS)) {
+          if (!link.endsWith("all")) {
+            keepRole(link, former);
           }
-          return former;
-        });
+        }
+        write(SETTING, value);
+      } finally {
+        for (var entry : former.entrySet()) {
+          write(entry.getKey(), entry.getValue());
+        }
+      }
+      return former;
+    });
   }
 
   /// Notes a link's settings in the order in which they are restored.

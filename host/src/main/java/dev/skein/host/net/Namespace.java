@@ -41,22 +41,20 @@ public record Namespace(Path file) {
     }
     Files.createDirectories(file.getParent());
     Files.write(file, new byte[0]);
-    return NamespaceThreads.run(
-        () -> {
-          SystemCalls.unshare();
-          SystemCalls.pin(file);
-          return namespace;
-        });
+    return NamespaceThreads.run(() -> {
+      SystemCalls.unshare();
+      SystemCalls.pin(file);
+      return namespace;
+    });
   }
 
   /// Makes a further file hold this namespace.
   public Namespace alias(Path other) throws IOException {
     Files.write(other, new byte[0]);
-    return call(
-        () -> {
-          SystemCalls.pin(other);
-          return new Namespace(other);
-        });
+    return call(() -> {
+      SystemCalls.pin(other);
+      return new Namespace(other);
+    });
   }
 
   /// Whether the file holds a namespace.
@@ -83,11 +81,10 @@ public record Namespace(Path file) {
     if (equals(HOST)) {
       return action.run();
     }
-    return NamespaceThreads.run(
-        () -> {
-          SystemCalls.enter(file);
-          return action.run();
-        });
+    return NamespaceThreads.run(() -> {
+      SystemCalls.enter(file);
+      return action.run();
+    });
   }
 
   /// Runs work that uses [#call] many times. It then changes threads once instead of each time.
@@ -112,11 +109,10 @@ public record Namespace(Path file) {
   /// The MTU of the link with an address, but no more than Ethernet's: jumbo frames rarely reach
   /// every node.
   public int mtu(InetAddress address) throws IOException {
-    return call(
-        () -> {
-          var link = NetworkInterface.getByInetAddress(address);
-          return link == null ? ETHERNET_MTU : Math.min(ETHERNET_MTU, link.getMTU());
-        });
+    return call(() -> {
+      var link = NetworkInterface.getByInetAddress(address);
+      return link == null ? ETHERNET_MTU : Math.min(ETHERNET_MTU, link.getMTU());
+    });
   }
 
   /// Reads a kernel parameter.
@@ -136,17 +132,16 @@ public record Namespace(Path file) {
 
   /// Sets those of the parameters that the kernel has and that differ.
   public void sysctl(Map<String, String> values) throws IOException {
-    call(
-        () -> {
-          for (var entry : values.entrySet()) {
-            var parameter = parameter(entry.getKey());
-            if (Files.exists(parameter)
-                && !KernelText.contents(parameter.toString()).equals(entry.getValue() + "\n")) {
-              Files.writeString(parameter, entry.getValue());
-            }
-          }
-          return values;
-        });
+    call(() -> {
+      for (var entry : values.entrySet()) {
+        var parameter = parameter(entry.getKey());
+        if (Files.exists(parameter)
+            && !KernelText.contents(parameter.toString()).equals(entry.getValue() + "\n")) {
+          Files.writeString(parameter, entry.getValue());
+        }
+      }
+      return values;
+    });
   }
 
   /// Runs commands of `ip`, one a line, up to the first that fails. Returns their output.

@@ -34,12 +34,11 @@ final class NamespaceThreads {
 
   static <T> T run(Namespace.Action<T> action) throws IOException {
     var back = home();
-    return together(
-        () -> {
-          try (Closeable _ = () -> SystemCalls.enter(back)) {
-            return ScopedValue.where(AT_HOME, false).call(action::run);
-          }
-        });
+    return together(() -> {
+      try (Closeable _ = () -> SystemCalls.enter(back)) {
+        return ScopedValue.where(AT_HOME, false).call(action::run);
+      }
+    });
   }
 
   /// Runs work on a thread that makes the work's visits itself.

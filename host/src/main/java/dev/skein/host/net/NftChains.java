@@ -56,10 +56,8 @@ public final class NftChains implements AutoCloseable {
       return;
     }
     var changed = new HashMap<>(chains);
-    applied.forEach(
-        (name, old) ->
-            changed.computeIfPresent(
-                name, (_, now) -> now.content.equals(old.content) ? null : now));
+    applied.forEach((name, old) ->
+        changed.computeIfPresent(name, (_, now) -> now.content.equals(old.content) ? null : now));
     if (!changed.isEmpty() || chains.size() != applied.size()) {
       try {
         write(chains, changed, applied.keySet());
@@ -95,10 +93,9 @@ public final class NftChains implements AutoCloseable {
       Map<String, Chain<?>> all, Map<String, Chain<?>> changed, Collection<String> before)
       throws IOException {
     var batch = new NftBatch(NftBatch.INET, table).addTable();
-    changed.forEach(
-        (name, chain) ->
-            (chain.hook == null ? batch.addChain(name) : batch.addChain(name, chain.hook))
-                .flushChain(name));
+    changed.forEach((name, chain) ->
+        (chain.hook == null ? batch.addChain(name) : batch.addChain(name, chain.hook))
+            .flushChain(name));
     changed.forEach((name, chain) -> chain.rules().forEach(rule -> batch.addRule(name, rule)));
     var gone = before.stream().filter(name -> !all.containsKey(name)).toList();
     gone.forEach(batch::flushChain);

@@ -332,9 +332,8 @@ public final class NftRule {
   }
 
   private NftRule lookUp(Column keys, Column values) {
-    return then(
-        batch ->
-            NftExpressions.lookUp(batch.addAnonymous(keys, values), !values.cells().isEmpty()));
+    return then(batch ->
+        NftExpressions.lookUp(batch.addAnonymous(keys, values), !values.cells().isEmpty()));
   }
 
   private NftRule then(NetlinkBuffer expression) {

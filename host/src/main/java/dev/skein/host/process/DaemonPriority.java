@@ -79,13 +79,12 @@ public final class DaemonPriority {
     return Thread.ofPlatform()
         .daemon()
         .name("process-starter")
-        .unstarted(
-            () -> {
-              if (raised) {
-                set(0, ORDINARY);
-              }
-              work.run();
-            });
+        .unstarted(() -> {
+          if (raised) {
+            set(0, ORDINARY);
+          }
+          work.run();
+        });
   }
 
   private static Process startOn(ExecutorService starter, ProcessBuilder builder)
@@ -134,11 +133,9 @@ public final class DaemonPriority {
   /// priorities are. Does not block.
   public static void lowerSession(ProcessId leader) {
     var autogroup = Path.of("/proc/" + leader.pid(), "autogroup");
-    Thread.startVirtualThread(
-        () ->
-            SESSION_TURN.until(
-                () ->
-                    !ProcFs.alive(leader) || !Files.exists(autogroup) || lower(leader, autogroup)));
+    Thread.startVirtualThread(() ->
+        SESSION_TURN.until(
+            () -> !ProcFs.alive(leader) || !Files.exists(autogroup) || lower(leader, autogroup)));
   }
 
   private static boolean lower(ProcessId leader, Path autogroup) {

@@ -38,6 +38,7 @@ public final class PidfdWatcher implements ProcessWatcher {
 
   /// Callbacks by descriptor. Also guards `closed`: nothing is added to a closed epoll instance.
   private final Map<Integer, Runnable> watched = new ConcurrentHashMap<>();
+
   private final Thread thread;
   private volatile boolean closed;
 

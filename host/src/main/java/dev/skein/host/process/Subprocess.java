@@ -160,8 +160,8 @@ public final class Subprocess {
     return this;
   }
 
-  /// Gives the process a session of its own: no signal to this process's group reaches it.
-  /// Needs Linux.
+  /// Gives the process a session of its own: no signal to this process's group reaches it. Needs
+  /// Linux.
   public Subprocess detached() {
     if (!isTied) {
       wrapper = List.of("setsid");
@@ -238,8 +238,8 @@ public final class Subprocess {
     return run.join();
   }
 
-  /// As [#runUninterruptibly] without a limit, for a program that asks the user or whose time
-  /// grows with the data.
+  /// As [#runUninterruptibly] without a limit, for a program that asks the user or whose time grows
+  /// with the data.
   public Result runToEnd() throws IOException {
     return new Run(start()).join();
   }

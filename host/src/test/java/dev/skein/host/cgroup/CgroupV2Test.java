@@ -98,11 +98,10 @@ class CgroupV2Test {
     process.waitFor();
     assertThat(
             Wait.upTo(LIMIT)
-                .until(
-                    () -> {
-                      ContainmentDetector.sweep();
-                      return !Files.exists(daemon);
-                    }))
+                .until(() -> {
+                  ContainmentDetector.sweep();
+                  return !Files.exists(daemon);
+                }))
         .isTrue();
   }
 

@@ -16,11 +16,10 @@ final class DurableFileTest {
     var tasks = new ArrayList<Callable<Path>>();
     for (var number = 0; number < 200; number++) {
       var directory = root.resolve(number / 8 + "/a/b/" + number);
-      tasks.add(
-          () -> {
-            DurableFile.createDirectories(directory);
-            return directory;
-          });
+      tasks.add(() -> {
+        DurableFile.createDirectories(directory);
+        return directory;
+      });
     }
     try (var threads = Executors.newFixedThreadPool(8)) {
       for (var made : threads.invokeAll(tasks)) {

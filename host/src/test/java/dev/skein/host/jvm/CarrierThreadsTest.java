@@ -47,11 +47,10 @@ class CarrierThreadsTest {
         var begun = new CountDownLatch(WRITERS);
         for (var i = 0; i < WRITERS; i++) {
           var _ =
-              threads.submit(
-                  () -> {
-                    begun.countDown();
-                    return Files.writeString(Path.of(arguments[0]), "x");
-                  });
+              threads.submit(() -> {
+                begun.countDown();
+                return Files.writeString(Path.of(arguments[0]), "x");
+              });
         }
         begun.await();
         threads.submit(() -> {}).get();

@@ -68,7 +68,7 @@ public final class EndpointPool {
   /// Makes an empty pool.
   ///
   /// @param firstTurn where the rotation starts; differs between nodes, so that they don't all
-  ///     start at the same replica
+  ///   start at the same replica
   public EndpointPool(long avoidMaxNanos, int firstTurn) {
     this.avoidance = new Backoff(AVOID_FIRST, Duration.ofNanos(avoidMaxNanos));
     this.cursor = firstTurn & Integer.MAX_VALUE;

@@ -9,6 +9,7 @@ import java.util.Set;
 public final class Replica {
   /// Where the replica listens.
   public final InetSocketAddress address;
+
   public final String taskId;
 
   final TaskConnections load;

@@ -77,11 +77,10 @@ public final class HttpProxy implements AutoCloseable {
   /// Takes over a listening socket. Its port and the table say what it serves.
   public void listen(int descriptor) throws IOException {
     var door = new HttpListener(StreamServer.adopt(descriptor), loops);
-    onFirstLoop(
-        () -> {
-          listeners.add(door);
-          door.open();
-        });
+    onFirstLoop(() -> {
+      listeners.add(door);
+      door.open();
+    });
   }
 
   /// Closes the socket at this address. Its clients move on as in [#retire].
@@ -128,11 +127,10 @@ public final class HttpProxy implements AutoCloseable {
   }
 
   private void closeDoors(Predicate<HttpListener> which) {
-    onFirstLoop(
-        () -> {
-          listeners.stream().filter(which).forEach(HttpListener::close);
-          listeners.removeIf(HttpListener::isClosed);
-        });
+    onFirstLoop(() -> {
+      listeners.stream().filter(which).forEach(HttpListener::close);
+      listeners.removeIf(HttpListener::isClosed);
+    });
   }
 
   private void onFirstLoop(Runnable task) {

@@ -168,18 +168,17 @@ final class PipelineSocket extends AbstractChannel implements StreamSocket.Event
         pipeline()
             .firstContext()
             .writeAndFlush(Unpooled.EMPTY_BUFFER)
-            .addListener(
-                _ -> {
-                  try {
-                    if (open) {
-                      socket.shutdownOutput();
-                      outputEnded = true;
-                      then.run();
-                    }
-                  } catch (IOException e) {
-                    pipeline().fireExceptionCaught(e);
-                  }
-                });
+            .addListener(_ -> {
+              try {
+                if (open) {
+                  socket.shutdownOutput();
+                  outputEnded = true;
+                  then.run();
+                }
+              } catch (IOException e) {
+                pipeline().fireExceptionCaught(e);
+              }
+            });
   }
 
   /// Ends the output, discards the input, and closes when that has ended too.
@@ -331,14 +330,13 @@ final class PipelineSocket extends AbstractChannel implements StreamSocket.Event
   protected void doWrite(ChannelOutboundBuffer queue) throws Exception {
     while (open && !blocked && !queue.isEmpty()) {
       var bytes = loop.scratch();
-      queue.forEachFlushedMessage(
-          message -> {
-            var part = (ByteBuf) message;
-            return bytes
-                .writeBytes(
-                    part, part.readerIndex(), Math.min(part.readableBytes(), bytes.writableBytes()))
-                .isWritable();
-          });
+      queue.forEachFlushedMessage(message -> {
+        var part = (ByteBuf) message;
+        return bytes
+            .writeBytes(
+                part, part.readerIndex(), Math.min(part.readableBytes(), bytes.writableBytes()))
+            .isWritable();
+      });
       if (bytes.isReadable()) {
         transmit(bytes);
       }

@@ -137,12 +137,11 @@ final class ProxyTable {
 
   private void replace(Service before, Service after, List<BackendService> removed) {
     loads.replace(tasks(before), tasks(after));
-    before.targets.forEach(
-        (key, target) -> {
-          if (!after.targets.containsKey(key)) {
-            removed.add(target);
-          }
-        });
+    before.targets.forEach((key, target) -> {
+      if (!after.targets.containsKey(key)) {
+        removed.add(target);
+      }
+    });
   }
 
   /// All tasks count for drains, whatever their addresses and ports: a task may still answer for a

@@ -249,23 +249,21 @@ final class ReplicaDialer implements ReplicaSession {
 
   @Override
   public void suspect(Replica silent) {
-    connection.socket.soon(
-        () -> {
-          if (replica == silent && exchange.canRepeat()) {
-            exchange.broken(GatewayCause.NODE_LOST);
-          }
-        });
+    connection.socket.soon(() -> {
+      if (replica == silent && exchange.canRepeat()) {
+        exchange.broken(GatewayCause.NODE_LOST);
+      }
+    });
   }
 
   /// A request without a response is retried or fails. A stream or a WebSocket waits for the node.
   @Override
   public void lost(Replica down) {
-    connection.socket.soon(
-        () -> {
-          if (replica == down && !exchange.isStreaming()) {
-            exchange.broken(GatewayCause.REMOVED);
-          }
-        });
+    connection.socket.soon(() -> {
+      if (replica == down && !exchange.isStreaming()) {
+        exchange.broken(GatewayCause.REMOVED);
+      }
+    });
   }
 
   @Override

@@ -56,7 +56,7 @@ record Conntrack(Namespace host) {
   /// Sums up the kernel's table while it is read, because it may have millions of entries.
   ///
   /// @param closing whether to include half-closed connections. Without them the kernel also skips
-  ///     the ended ones, which are most of a busy table.
+  ///   the ended ones, which are most of a busy table.
   Map<PortMapping, Flows> open(boolean closing) throws IOException {
     int single = Integer.parseInt(host.setting("net.netfilter.nf_conntrack_udp_timeout"));
     int stream = Integer.parseInt(host.setting("net.netfilter.nf_conntrack_udp_timeout_stream"));

@@ -46,12 +46,11 @@ final class ProxyStatsSum {
     var byKind = new LinkedHashMap<String, GatewayFailure>();
     Stream.concat(some.stream(), more.stream())
         .sorted(Comparator.comparing(each -> Times.duration(each.getAge())))
-        .forEachOrdered(
-            each ->
-                byKind.merge(
-                    each.getCause() + each.getStatus(),
-                    each,
-                    (a, b) -> a.toBuilder().setCount(a.getCount() + b.getCount()).build()));
+        .forEachOrdered(each ->
+            byKind.merge(
+                each.getCause() + each.getStatus(),
+                each,
+                (a, b) -> a.toBuilder().setCount(a.getCount() + b.getCount()).build()));
     return byKind.values().stream().limit(HttpProxy.FAILURES_MAX).toList();
   }
 
@@ -107,9 +106,8 @@ final class ProxyStatsSum {
     return service != null
         && (service.getPortsList().stream().anyMatch(port -> port.getPublishedPort() == key.port())
             || service.getRoutesList().stream()
-                .anyMatch(
-                    route ->
-                        route.getHost().equals(key.host()) && route.getPath().equals(key.path())));
+                .anyMatch(route ->
+                    route.getHost().equals(key.host()) && route.getPath().equals(key.path())));
   }
 
   ProxyStats build() {

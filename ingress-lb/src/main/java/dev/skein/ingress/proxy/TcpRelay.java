@@ -73,20 +73,19 @@ final class TcpRelay implements ReplicaSession {
 
   @Override
   public void evict(Replica gone) {
-    loop.execute(
-        () -> {
-          if (replica != gone) {
-            return;
-          }
-          if (state == State.CONNECTING) {
-            dropAttempt();
-            connectRound();
-          } else {
-            leaving = true;
-            loop.leaving.add(this);
-            awaitLastBytes(1);
-          }
-        });
+    loop.execute(() -> {
+      if (replica != gone) {
+        return;
+      }
+      if (state == State.CONNECTING) {
+        dropAttempt();
+        connectRound();
+      } else {
+        leaving = true;
+        loop.leaving.add(this);
+        awaitLastBytes(1);
+      }
+    });
   }
 
   /// A replica that stopped in order has answered and closed its connections; the client still gets

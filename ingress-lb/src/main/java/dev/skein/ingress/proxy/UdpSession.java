@@ -44,12 +44,11 @@ final class UdpSession implements ReplicaSession {
 
   @Override
   public void evict(Replica gone) {
-    listener.loop.execute(
-        () -> {
-          if (replica == gone) {
-            leave();
-          }
-        });
+    listener.loop.execute(() -> {
+      if (replica == gone) {
+        leave();
+      }
+    });
   }
 
   @Override

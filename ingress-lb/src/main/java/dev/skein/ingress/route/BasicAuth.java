@@ -101,9 +101,8 @@ final class BasicAuth implements AutoCloseable {
     try {
       var _ =
           CompletableFuture.supplyAsync(() -> users.admit(login), checker)
-              .whenComplete(
-                  (right, failure) ->
-                      verdict.complete(failure == null && right ? OK : UNAUTHORIZED));
+              .whenComplete((right, failure) ->
+                  verdict.complete(failure == null && right ? OK : UNAUTHORIZED));
     } catch (RejectedExecutionException e) {
       verdict.complete(SERVICE_UNAVAILABLE);
     }

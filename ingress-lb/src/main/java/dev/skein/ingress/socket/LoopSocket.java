@@ -56,8 +56,8 @@ public abstract sealed class LoopSocket implements EpollIoHandle
     }
   }
 
-  /// Like [#dispose] for a socket that another process has too: closing alone would leave it in
-  /// the epoll set.
+  /// Like [#dispose] for a socket that another process has too: closing alone would leave it in the
+  /// epoll set.
   public final void disposeShared() throws IOException {
     if (registration != null) {
       registration.cancel();

@@ -46,14 +46,11 @@ class EndpointPoolTest {
   void nodesStartTheirRotationAtDifferentReplicas() {
     var firsts =
         IntStream.range(1, 4)
-            .mapToObj(
-                node -> {
-                  var other = new EndpointPool(MILLI, node);
-                  other.update(endpoints(3), this::load);
-                  return Objects.requireNonNull(other.acquire(ANOTHER, 0, List.of()))
-                      .endpoint
-                      .taskId();
-                });
+            .mapToObj(node -> {
+              var other = new EndpointPool(MILLI, node);
+              other.update(endpoints(3), this::load);
+              return Objects.requireNonNull(other.acquire(ANOTHER, 0, List.of())).endpoint.taskId();
+            });
     assertThat(firsts).containsExactlyInAnyOrder("t0", "t1", "t2");
   }
 

@@ -183,13 +183,12 @@ class CompressionTest {
       var noise = new byte[100_000];
       new Random(1).nextBytes(noise);
       var sender =
-          new FutureTask<>(
-              () -> {
-                for (int i = 0; i < 2_000; i++) {
-                  replica.getOutputStream().write(noise);
-                }
-                return null;
-              });
+          new FutureTask<>(() -> {
+            for (int i = 0; i < 2_000; i++) {
+              replica.getOutputStream().write(noise);
+            }
+            return null;
+          });
       Thread.startVirtualThread(sender);
       front.hurryUntil("the request is cancelled", Duration.ofMinutes(5), sender::isDone);
       assertThatThrownBy(sender::get).hasCauseInstanceOf(SocketException.class);

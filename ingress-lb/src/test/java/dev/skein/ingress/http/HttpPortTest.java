@@ -105,13 +105,12 @@ class HttpPortTest {
     var replica = replicas.accept();
     assertThat(replica.getInputStream().readAllBytes()).isNotEmpty();
     Thread.startVirtualThread(
-        new FutureTask<>(
-            () -> {
-              try (replica) {
-                send(replica, "HTTP/1.1 200 OK\r\nContent-Length: 20000000\r\n\r\n" + body);
-                return replica;
-              }
-            }));
+        new FutureTask<>(() -> {
+          try (replica) {
+            send(replica, "HTTP/1.1 200 OK\r\nContent-Length: 20000000\r\n\r\n" + body);
+            return replica;
+          }
+        }));
     Await.until("the answer piles up", () -> front.counters().getBytesToClients() > 64_000);
     head(client.socket);
     assertThat(client.rest().length()).isEqualTo(body.length());
@@ -239,13 +238,12 @@ class HttpPortTest {
       var endless = replicas.accept();
       head(endless);
       Thread.startVirtualThread(
-          new FutureTask<>(
-              () -> {
-                send(endless, "HTTP/1.1 200 OK\r\n\r\n");
-                while (true) {
-                  send(endless, "x".repeat(100_000));
-                }
-              }));
+          new FutureTask<>(() -> {
+            send(endless, "HTTP/1.1 200 OK\r\n\r\n");
+            while (true) {
+              send(endless, "x".repeat(100_000));
+            }
+          }));
       Await.until(
           "only the waiting client is left",
           () -> {

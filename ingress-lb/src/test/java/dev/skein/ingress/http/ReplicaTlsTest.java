@@ -120,11 +120,10 @@ class ReplicaTlsTest {
     Thread.startVirtualThread(
         new FutureTask<>(() -> replica.getInputStream().transferTo(replica.getOutputStream())));
     Thread.startVirtualThread(
-        new FutureTask<>(
-            () -> {
-              client.getOutputStream().write(bytes);
-              return null;
-            }));
+        new FutureTask<>(() -> {
+          client.getOutputStream().write(bytes);
+          return null;
+        }));
     assertThat(client.getInputStream().readNBytes(bytes.length)).isEqualTo(bytes);
   }
 

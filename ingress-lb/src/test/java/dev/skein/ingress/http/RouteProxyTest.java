@@ -155,13 +155,12 @@ class RouteProxyTest {
     send(replica, "HTTP/1.1 200 OK\r\n\r\n");
     var sent = new AtomicLong();
     var sender =
-        new FutureTask<>(
-            () -> {
-              while (sent.addAndGet(100_000) < 200_000_000) {
-                send(replica, "x".repeat(100_000));
-              }
-              return sent;
-            });
+        new FutureTask<>(() -> {
+          while (sent.addAndGet(100_000) < 200_000_000) {
+            send(replica, "x".repeat(100_000));
+          }
+          return sent;
+        });
     Thread.startVirtualThread(sender);
     assertThat(answer.get().statusCode()).isEqualTo(200);
 
@@ -376,11 +375,10 @@ class RouteProxyTest {
     var client = plain();
     send(client, POST + "Content-Length: 100000000\r\n\r\n");
     Thread.startVirtualThread(
-        new FutureTask<>(
-            () -> {
-              send(client, "x".repeat(20_000_000));
-              return client;
-            }));
+        new FutureTask<>(() -> {
+          send(client, "x".repeat(20_000_000));
+          return client;
+        }));
     try (var replica = replicas.accept()) {
       head(replica);
       send(replica, "HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n");

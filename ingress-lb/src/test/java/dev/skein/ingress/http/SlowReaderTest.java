@@ -165,15 +165,14 @@ class SlowReaderTest {
 
   private void stream(Socket to, String start, int bytes) {
     Thread.startVirtualThread(
-        new FutureTask<>(
-            () -> {
-              send(to, start + "Content-Length: " + bytes + "\r\n\r\n");
-              for (int sent = 0; sent < bytes; sent += PIECE) {
-                to.getOutputStream().write(new byte[PIECE]);
-                underWay.addAndGet(PIECE);
-              }
-              return to;
-            }));
+        new FutureTask<>(() -> {
+          send(to, start + "Content-Length: " + bytes + "\r\n\r\n");
+          for (int sent = 0; sent < bytes; sent += PIECE) {
+            to.getOutputStream().write(new byte[PIECE]);
+            underWay.addAndGet(PIECE);
+          }
+          return to;
+        }));
   }
 
   /// Reads beyond all that was written so far, which shows that the whole way is still open.

@@ -125,16 +125,14 @@ class BothMeshesTest {
     var answers = new AtomicInteger();
     var loads =
         Stream.of(site.first, site.second)
-            .map(
-                node ->
-                    KernelTestbed.background(
-                        () -> {
-                          while (!stop.get()) {
-                            assertThat(node.ask()).matches("(near|far) .*");
-                            answers.incrementAndGet();
-                          }
-                          return node;
-                        }))
+            .map(node ->
+                KernelTestbed.background(() -> {
+                  while (!stop.get()) {
+                    assertThat(node.ask()).matches("(near|far) .*");
+                    answers.incrementAndGet();
+                  }
+                  return node;
+                }))
             .toList();
     try {
       for (var old : List.of(near, far)) {

@@ -28,11 +28,10 @@ class ConntrackTest {
   }
 
   private void delete(int failures, String reason) throws IOException {
-    Conntrack.pastEndedFlows(
-        () -> {
-          if (++attempts <= failures) {
-            throw new IOException(reason);
-          }
-        });
+    Conntrack.pastEndedFlows(() -> {
+      if (++attempts <= failures) {
+        throw new IOException(reason);
+      }
+    });
   }
 }

@@ -116,16 +116,15 @@ class KernelMeshTest {
     var only = Stream.of(addresses).map(InetAddress::ofLiteral).collect(Collectors.toSet());
     return new EndpointTable(
         table.ports().stream()
-            .map(
-                port ->
-                    new PublishedPort(
-                        port.serviceId(),
-                        port.port(),
-                        port.protocol(),
-                        port.endpoints(),
-                        port.holdTime(),
-                        port.options(),
-                        only))
+            .map(port ->
+                new PublishedPort(
+                    port.serviceId(),
+                    port.port(),
+                    port.protocol(),
+                    port.endpoints(),
+                    port.holdTime(),
+                    port.options(),
+                    only))
             .toList());
   }
 
@@ -206,15 +205,14 @@ class KernelMeshTest {
   }
 
   private Socket fromOnePort(KernelTestbed.Node node) throws IOException {
-    return site.outside.call(
-        () -> {
-          var socket = new Socket();
-          socket.setReuseAddress(true);
-          socket.setSoTimeout(60_000);
-          socket.bind(new InetSocketAddress(KernelTestbed.CLIENT, 5_000));
-          socket.connect(new InetSocketAddress(node.address, KernelTestbed.PORT), 60_000);
-          return socket;
-        });
+    return site.outside.call(() -> {
+      var socket = new Socket();
+      socket.setReuseAddress(true);
+      socket.setSoTimeout(60_000);
+      socket.bind(new InetSocketAddress(KernelTestbed.CLIENT, 5_000));
+      socket.connect(new InetSocketAddress(node.address, KernelTestbed.PORT), 60_000);
+      return socket;
+    });
   }
 
   @Test
@@ -335,11 +333,10 @@ class KernelMeshTest {
         Await.until(
             "a repair changes nothing",
             () ->
-                assertDoesNotThrow(
-                    () -> {
-                      tunnel.ensure();
-                      return !changes.any();
-                    }));
+                assertDoesNotThrow(() -> {
+                  tunnel.ensure();
+                  return !changes.any();
+                }));
         host.ip(List.of("neigh replace 10.9.0.77 lladdr 02:00:00:00:00:07 dev other"));
         host.ip(List.of("neigh delete 10.9.0.77 dev other"));
         assertThat(changes.any()).as("the neighbours of another link").isFalse();
@@ -488,13 +485,12 @@ class KernelMeshTest {
     var chain = " { chain forward { type filter hook forward priority 0; }; }\n";
     site.first.host.nft(String.join(chain, tables) + chain);
     var deleting =
-        KernelTestbed.background(
-            () -> {
-              for (var table : tables.reversed()) {
-                site.first.host.nft("delete " + table);
-              }
-              return tables;
-            });
+        KernelTestbed.background(() -> {
+          for (var table : tables.reversed()) {
+            site.first.host.nft("delete " + table);
+          }
+          return tables;
+        });
     site.first.mesh.leave();
     deleting.get();
     nothingIsLeft();

@@ -153,23 +153,21 @@ final class KernelTestbed implements AutoCloseable {
       var udp = space.call(() -> new DatagramSocket(TARGET));
       opened.addAll(List.of(tcp, udp));
       var _ =
-          background(
-              () -> {
-                while (true) {
-                  greet(name, tcp.accept());
-                }
-              });
+          background(() -> {
+            while (true) {
+              greet(name, tcp.accept());
+            }
+          });
       var _ =
-          background(
-              () -> {
-                while (true) {
-                  var packet = new DatagramPacket(new byte[1], 1);
-                  udp.receive(packet);
-                  packet.setData(
-                      (name + " " + packet.getAddress().getHostAddress()).getBytes(US_ASCII));
-                  udp.send(packet);
-                }
-              });
+          background(() -> {
+            while (true) {
+              var packet = new DatagramPacket(new byte[1], 1);
+              udp.receive(packet);
+              packet.setData(
+                  (name + " " + packet.getAddress().getHostAddress()).getBytes(US_ASCII));
+              udp.send(packet);
+            }
+          });
       return new Endpoint(
           name,
           address.getHostAddress(),
@@ -215,19 +213,18 @@ final class KernelTestbed implements AutoCloseable {
   private void greet(String name, Socket socket) {
     opened.add(socket);
     var _ =
-        background(
-            () -> {
-              try (socket) {
-                socket
-                    .getOutputStream()
-                    .write(
-                        (name + " " + socket.getInetAddress().getHostAddress() + "\n")
-                            .getBytes(US_ASCII));
-                return socket.getInputStream().transferTo(socket.getOutputStream());
-              } finally {
-                opened.remove(socket);
-              }
-            });
+        background(() -> {
+          try (socket) {
+            socket
+                .getOutputStream()
+                .write(
+                    (name + " " + socket.getInetAddress().getHostAddress() + "\n")
+                        .getBytes(US_ASCII));
+            return socket.getInputStream().transferTo(socket.getOutputStream());
+          } finally {
+            opened.remove(socket);
+          }
+        });
   }
 
   static <T> Future<T> background(Callable<T> work) {
@@ -239,10 +236,8 @@ final class KernelTestbed implements AutoCloseable {
   static EndpointTable table(PortOptions options, Endpoint... endpoints) {
     return new EndpointTable(
         Stream.of(Protocol.PROTOCOL_TCP, Protocol.PROTOCOL_UDP)
-            .map(
-                protocol ->
-                    new PublishedPort("web", PORT, protocol, List.of(endpoints))
-                        .withOptions(options))
+            .map(protocol ->
+                new PublishedPort("web", PORT, protocol, List.of(endpoints)).withOptions(options))
             .toList());
   }
 

@@ -403,14 +403,13 @@ class ProxyProcessTest {
     var service = builder.build();
     var ports =
         service.getPortsList().stream()
-            .map(
-                port ->
-                    new PublishedPort(
-                            "web",
-                            port.getPublishedPort(),
-                            Protocol.PROTOCOL_TCP,
-                            Endpoint.behind(service, port))
-                        .withOptions(port.getOptions()))
+            .map(port ->
+                new PublishedPort(
+                        "web",
+                        port.getPublishedPort(),
+                        Protocol.PROTOCOL_TCP,
+                        Endpoint.behind(service, port))
+                    .withOptions(port.getOptions()))
             .toList();
     boolean http = service.getRoutesCount() > 0 || ports.getFirst().isHttp();
     return new EndpointTable(ports, http ? List.of(service) : List.of());

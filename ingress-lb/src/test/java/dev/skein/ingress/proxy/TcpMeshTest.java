@@ -218,14 +218,13 @@ class TcpMeshTest {
     var mesh = mesh(config.withTcp(limits));
     apply(mesh, List.of());
     for (int i = 0; i < 3; i++) {
-      Thread.startVirtualThread(
-          () -> {
-            try {
-              ask();
-            } catch (IOException | RuntimeException e) {
-              ended.add(String.valueOf(e.getMessage()));
-            }
-          });
+      Thread.startVirtualThread(() -> {
+        try {
+          ask();
+        } catch (IOException | RuntimeException e) {
+          ended.add(String.valueOf(e.getMessage()));
+        }
+      });
     }
     Await.until("one is turned away", () -> !ended.isEmpty());
     assertThat(ended).singleElement().asString().contains("reset");
@@ -370,14 +369,13 @@ class TcpMeshTest {
     int length = 2 * 1024 * 1024;
     try (var server = new ServerSocket(0, 1, TcpReplica.address())) {
       var answered =
-          CompletableFuture.runAsync(
-              () -> {
-                try (var socket = server.accept()) {
-                  socket.getOutputStream().write(new byte[length]);
-                } catch (IOException e) {
-                  throw new UncheckedIOException(e);
-                }
-              });
+          CompletableFuture.runAsync(() -> {
+            try (var socket = server.accept()) {
+              socket.getOutputStream().write(new byte[length]);
+            } catch (IOException e) {
+              throw new UncheckedIOException(e);
+            }
+          });
       apply(
           mesh,
           List.of(new Endpoint("a", "127.0.0.1", server.getLocalPort(), Endpoint.State.READY)));
@@ -419,17 +417,15 @@ class TcpMeshTest {
     var mesh = mesh(config);
     try (var server = new ServerSocket(0, 1, TcpReplica.address())) {
       var received =
-          CompletableFuture.supplyAsync(
-              () -> {
-                try (var socket = server.accept()) {
-                  socket.shutdownOutput();
-                  return new String(
-                      socket.getInputStream().readAllBytes(),
-                      java.nio.charset.StandardCharsets.UTF_8);
-                } catch (IOException e) {
-                  throw new UncheckedIOException(e);
-                }
-              });
+          CompletableFuture.supplyAsync(() -> {
+            try (var socket = server.accept()) {
+              socket.shutdownOutput();
+              return new String(
+                  socket.getInputStream().readAllBytes(), java.nio.charset.StandardCharsets.UTF_8);
+            } catch (IOException e) {
+              throw new UncheckedIOException(e);
+            }
+          });
       apply(
           mesh,
           List.of(new Endpoint("a", "127.0.0.1", server.getLocalPort(), Endpoint.State.READY)));
@@ -465,19 +461,18 @@ class TcpMeshTest {
       try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
         for (int i = 0; i < 400; i++) {
           boolean late = i % 2 == 0;
-          threads.execute(
-              () -> {
-                try (var rude = client()) {
-                  rude.send("x\n");
-                  if (late) {
-                    rude.line();
-                  }
-                  rude.socket.shutdownOutput();
-                  rude.socket.setSoLinger(true, 0);
-                } catch (IOException e) {
-                  throw new UncheckedIOException(e);
-                }
-              });
+          threads.execute(() -> {
+            try (var rude = client()) {
+              rude.send("x\n");
+              if (late) {
+                rude.line();
+              }
+              rude.socket.shutdownOutput();
+              rude.socket.setSoLinger(true, 0);
+            } catch (IOException e) {
+              throw new UncheckedIOException(e);
+            }
+          });
         }
       }
       steady.send("still\n");
@@ -496,21 +491,20 @@ class TcpMeshTest {
       assertThat(client.line()).isEqualTo("a");
       var sent = new CRC32();
       var sender =
-          CompletableFuture.runAsync(
-              () -> {
-                var random = new Random(7);
-                var chunk = new byte[64 * 1024];
-                try {
-                  for (long left = bytes; left > 0; left -= chunk.length) {
-                    random.nextBytes(chunk);
-                    sent.update(chunk);
-                    client.socket.getOutputStream().write(chunk);
-                  }
-                  client.socket.shutdownOutput();
-                } catch (IOException e) {
-                  throw new UncheckedIOException(e);
-                }
-              });
+          CompletableFuture.runAsync(() -> {
+            var random = new Random(7);
+            var chunk = new byte[64 * 1024];
+            try {
+              for (long left = bytes; left > 0; left -= chunk.length) {
+                random.nextBytes(chunk);
+                sent.update(chunk);
+                client.socket.getOutputStream().write(chunk);
+              }
+              client.socket.shutdownOutput();
+            } catch (IOException e) {
+              throw new UncheckedIOException(e);
+            }
+          });
       // Nothing is read until every buffer on the way is full.
       Await.until("the mesh holds bytes back", () -> mesh.buffersInUse() > 2 || sender.isDone());
       assertThat(sender).isNotDone();
@@ -564,17 +558,16 @@ class TcpMeshTest {
     var requests = new AtomicInteger();
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
       for (int i = 0; i < 8; i++) {
-        threads.execute(
-            () -> {
-              while (!stop.get()) {
-                try {
-                  ask();
-                  requests.incrementAndGet();
-                } catch (IOException | RuntimeException e) {
-                  failures.add(e);
-                }
-              }
-            });
+        threads.execute(() -> {
+          while (!stop.get()) {
+            try {
+              ask();
+              requests.incrementAndGet();
+            } catch (IOException | RuntimeException e) {
+              failures.add(e);
+            }
+          }
+        });
       }
       try {
         for (int round = 0; round < 40; round++) {

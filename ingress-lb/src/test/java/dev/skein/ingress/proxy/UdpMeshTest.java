@@ -36,6 +36,7 @@ class UdpMeshTest {
   private final ConcurrentLinkedQueue<String> drained = new ConcurrentLinkedQueue<>();
   private final int port = FreePort.find();
   private final MeshConfig config = MeshConfig.defaults(NODE);
+
   /// The mesh's clock, so that no session falls silent because the machine is slow.
   private final AtomicLong nanos = new AtomicLong();
 

@@ -194,11 +194,10 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
                     && RouteSecretRules.uses(spec, config.getSpec().getName()));
     var users =
         services(state)
-            .filter(
-                service ->
-                    needs.test(service.getSpec())
-                        || (needs.test(service.getPreviousSpec())
-                            && ServiceAdmission.isUnderWay(state, service)))
+            .filter(service ->
+                needs.test(service.getSpec())
+                    || (needs.test(service.getPreviousSpec())
+                        && ServiceAdmission.isUnderWay(state, service)))
             .map(service -> service.getSpec().getName())
             .sorted()
             .limit(USERS_SHOWN)
@@ -210,11 +209,10 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
     }
     var changes =
         versions.stream()
-            .map(
-                id ->
-                    id.equals(config.getId())
-                        ? ChangeSets.remove(kind, id, config.getVersion())
-                        : ChangeSets.remove(kind, id));
+            .map(id ->
+                id.equals(config.getId())
+                    ? ChangeSets.remove(kind, id, config.getVersion())
+                    : ChangeSets.remove(kind, id));
     return new AdmissionResult(config.getId(), changes.toList(), List.of());
   }
 

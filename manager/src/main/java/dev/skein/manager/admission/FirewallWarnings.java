@@ -123,11 +123,10 @@ final class FirewallWarnings {
   private static boolean has(List<PortSpan> spans, PortConfig port, int number) {
     var protocol = Ports.name(Ports.protocol(port));
     return spans.stream()
-        .anyMatch(
-            span ->
-                span.getProtocol().equals(protocol)
-                    && span.getFirst() <= number
-                    && number <= span.getLast());
+        .anyMatch(span ->
+            span.getProtocol().equals(protocol)
+                && span.getFirst() <= number
+                && number <= span.getLast());
   }
 
   private static String text(PortConfig port) {

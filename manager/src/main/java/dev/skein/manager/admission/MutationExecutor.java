@@ -201,14 +201,13 @@ public record MutationExecutor(
 
     private <T> void then(CompletableFuture<T> step, Consumer<T> next) {
       var _ =
-          step.whenComplete(
-              (result, failure) -> {
-                if (failure == null) {
-                  next.accept(result);
-                } else {
-                  failed(UnaryResponse.unwrapped(failure));
-                }
-              });
+          step.whenComplete((result, failure) -> {
+            if (failure == null) {
+              next.accept(result);
+            } else {
+              failed(UnaryResponse.unwrapped(failure));
+            }
+          });
     }
   }
 }

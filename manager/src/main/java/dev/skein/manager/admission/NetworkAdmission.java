@@ -108,11 +108,10 @@ final class NetworkAdmission implements KindRules<Network> {
     return network.getSubnetsList().stream()
         .filter(_ -> !network.getSpec().getIngress())
         .map(IpamConfig::getSubnet)
-        .flatMap(
-            subnet ->
-                coveredNode(state, subnet)
-                    .or(() -> hosts.hiddenBy(subnet).map(text -> text + advice))
-                    .stream());
+        .flatMap(subnet ->
+            coveredNode(state, subnet)
+                .or(() -> hosts.hiddenBy(subnet).map(text -> text + advice))
+                .stream());
   }
 
   private static Optional<String> coveredNode(ClusterState state, String subnet) {
@@ -121,12 +120,11 @@ final class NetworkAdmission implements KindRules<Network> {
         .filter(node -> NetworkCatalog.addresses(node).anyMatch(range::contains))
         .map(NodeNames::of)
         .min(Comparator.naturalOrder())
-        .map(
-            node ->
-                ("subnet %s contains the address of node %s, and tasks in this network can't"
-                        + " connect to machines in that subnet: choose another subnet, or leave it"
-                        + " out to get a free one")
-                    .formatted(subnet, node));
+        .map(node ->
+            ("subnet %s contains the address of node %s, and tasks in this network can't"
+                    + " connect to machines in that subnet: choose another subnet, or leave it"
+                    + " out to get a free one")
+                .formatted(subnet, node));
   }
 
   @Override

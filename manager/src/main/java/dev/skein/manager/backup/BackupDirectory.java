@@ -18,8 +18,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
 
-/// Stores backups in a directory as `skein-CLUSTER-TIME.backup`. Never touches other
-/// files. Blocks on the disk.
+/// Stores backups in a directory as `skein-CLUSTER-TIME.backup`. Never touches other files. Blocks
+/// on the disk.
 public final class BackupDirectory {
   private static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);

@@ -127,13 +127,12 @@ public final class BackupScheduler extends LeaderThread {
     Thread.ofPlatform()
         .daemon()
         .name("backup")
-        .start(
-            () -> {
-              try {
-                backup.run();
-              } finally {
-                writing.remove(place);
-              }
-            });
+        .start(() -> {
+          try {
+            backup.run();
+          } finally {
+            writing.remove(place);
+          }
+        });
   }
 }

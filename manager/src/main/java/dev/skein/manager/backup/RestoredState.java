@@ -173,11 +173,10 @@ public final class RestoredState {
   private static List<VolumeClaim> backedUp(ClusterState state, Node node) {
     var services =
         VolumeGroup.allOn(state, node.getId()).stream()
-            .flatMap(
-                group ->
-                    group.claims().stream().anyMatch(claim -> hasSetting(state, claim))
-                        ? group.claims().stream()
-                        : Stream.empty())
+            .flatMap(group ->
+                group.claims().stream().anyMatch(claim -> hasSetting(state, claim))
+                    ? group.claims().stream()
+                    : Stream.empty())
             .map(VolumeClaim::getService)
             .toList();
     return node.getVolumeClaimsList().stream()

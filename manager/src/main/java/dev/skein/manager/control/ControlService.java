@@ -82,9 +82,9 @@ import java.util.concurrent.Executor;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
-/// The control API. It hands each call to the class of its feature. Only the leader can
-/// serve the API; on other managers the store's error names the leader. Except for [#NON_BLOCKING],
-/// each call and each stream blocks its own virtual thread.
+/// The control API. It hands each call to the class of its feature. Only the leader can serve the
+/// API; on other managers the store's error names the leader. Except for [#NON_BLOCKING], each call
+/// and each stream blocks its own virtual thread.
 public final class ControlService extends ControlGrpc.ControlImplBase {
   /// The methods that return at once, and so may run on a network thread.
   public static final Set<MethodDescriptor<?, ?>> NON_BLOCKING =

@@ -27,12 +27,11 @@ record NodeRequests(
   CompletableFuture<UpdateNodeResponse> update(UpdateNodeRequest request) {
     return mutations
         .submit(new Mutation.UpdateNode(request, clock.instant()))
-        .thenApply(
-            done ->
-                UpdateNodeResponse.newBuilder()
-                    .setVersion(done.version())
-                    .addAllWarnings(done.admitted().warnings())
-                    .build());
+        .thenApply(done ->
+            UpdateNodeResponse.newBuilder()
+                .setVersion(done.version())
+                .addAllWarnings(done.admitted().warnings())
+                .build());
   }
 
   /// Returns the warnings that an update would cause.
@@ -46,12 +45,11 @@ record NodeRequests(
   CompletableFuture<RemoveNodeResponse> remove(RemoveNodeRequest request) {
     return mutations
         .submit(new Mutation.RemoveNode(request))
-        .thenApply(
-            done ->
-                RemoveNodeResponse.newBuilder()
-                    .setIndex(done.index())
-                    .addAllWarnings(done.admitted().warnings())
-                    .build());
+        .thenApply(done ->
+            RemoveNodeResponse.newBuilder()
+                .setIndex(done.index())
+                .addAllWarnings(done.admitted().warnings())
+                .build());
   }
 
   LeadNodeResponse lead(LeadNodeRequest request) throws StatusException, InterruptedException {

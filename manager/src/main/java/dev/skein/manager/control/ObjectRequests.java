@@ -26,24 +26,22 @@ record ObjectRequests(
   CompletableFuture<CreateObjectResponse> create(CreateObjectRequest request) {
     return mutations
         .submit(new Mutation.CreateObject(request, ids.next()))
-        .thenApply(
-            done ->
-                CreateObjectResponse.newBuilder()
-                    .addAllWarnings(done.admitted().warnings())
-                    .setId(done.admitted().id())
-                    .setIndex(done.index())
-                    .build());
+        .thenApply(done ->
+            CreateObjectResponse.newBuilder()
+                .addAllWarnings(done.admitted().warnings())
+                .setId(done.admitted().id())
+                .setIndex(done.index())
+                .build());
   }
 
   CompletableFuture<UpdateObjectResponse> update(UpdateObjectRequest request) {
     return mutations
         .submit(new Mutation.UpdateObject(request, ids.next(), clock.instant()))
-        .thenApply(
-            done ->
-                UpdateObjectResponse.newBuilder()
-                    .setVersion(done.version())
-                    .addAllWarnings(done.admitted().warnings())
-                    .build());
+        .thenApply(done ->
+            UpdateObjectResponse.newBuilder()
+                .setVersion(done.version())
+                .addAllWarnings(done.admitted().warnings())
+                .build());
   }
 
   CompletableFuture<RemoveObjectResponse> remove(RemoveObjectRequest request) {

@@ -66,12 +66,11 @@ record ServiceRequests(
   CompletableFuture<UpdateServiceResponse> update(UpdateServiceRequest request) {
     return mutations
         .submit(new Mutation.UpdateService(request, clock.instant()))
-        .thenApply(
-            done ->
-                UpdateServiceResponse.newBuilder()
-                    .setVersion(done.version())
-                    .addAllWarnings(done.admitted().warnings())
-                    .build());
+        .thenApply(done ->
+            UpdateServiceResponse.newBuilder()
+                .setVersion(done.version())
+                .addAllWarnings(done.admitted().warnings())
+                .build());
   }
 
   /// Returns the warnings that an update would cause.
@@ -85,12 +84,11 @@ record ServiceRequests(
   CompletableFuture<RemoveServiceResponse> remove(RemoveServiceRequest request) {
     return mutations
         .submit(new Mutation.RemoveService(request))
-        .thenApply(
-            done ->
-                RemoveServiceResponse.newBuilder()
-                    .setIndex(done.index())
-                    .addAllWarnings(done.admitted().warnings())
-                    .build());
+        .thenApply(done ->
+            RemoveServiceResponse.newBuilder()
+                .setIndex(done.index())
+                .addAllWarnings(done.admitted().warnings())
+                .build());
   }
 
   ExplainServiceResponse explain(ReadScope scope, ExplainServiceRequest request)

@@ -20,20 +20,19 @@ record StreamRunner(Executor threads) {
     var stream = new ServerStream<>(observer);
     threads.execute(
         Context.current()
-            .wrap(
-                () -> {
-                  try {
-                    work.send(stream);
-                    observer.onCompleted();
-                  } catch (StatusException failure) {
-                    observer.onError(failure);
-                  } catch (CancellationException gone) {
-                    // The client has disconnected.
-                  } catch (InterruptedException stopping) {
-                    Thread.currentThread().interrupt();
-                    observer.onError(stopping());
-                  }
-                }));
+            .wrap(() -> {
+              try {
+                work.send(stream);
+                observer.onCompleted();
+              } catch (StatusException failure) {
+                observer.onError(failure);
+              } catch (CancellationException gone) {
+                // The client has disconnected.
+              } catch (InterruptedException stopping) {
+                Thread.currentThread().interrupt();
+                observer.onError(stopping());
+              }
+            }));
   }
 
   static StatusException stopping() {

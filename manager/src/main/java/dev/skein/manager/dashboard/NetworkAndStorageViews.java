@@ -93,53 +93,47 @@ record NetworkAndStorageViews(ViewContext context) {
   private Stream<ResourceRow.Builder> networks() {
     var ingress = NetworkCatalog.ingress(context.state);
     var users =
-        users(
-            spec ->
-                Stream.concat(
-                    spec.getTaskTemplate().getNetworksList().stream()
-                        .map(NetworkAttachmentConfig::getTarget),
-                    Stream.ofNullable(NetworkCatalog.needsIngress(spec) ? ingress : null)
-                        .map(Network::getId)));
+        users(spec ->
+            Stream.concat(
+                spec.getTaskTemplate().getNetworksList().stream()
+                    .map(NetworkAttachmentConfig::getTarget),
+                Stream.ofNullable(NetworkCatalog.needsIngress(spec) ? ingress : null)
+                    .map(Network::getId)));
     return NetworkCatalog.all(context.state).stream()
         .filter(network -> context.scope.sees(Kinds.NETWORK, network))
-        .map(
-            network -> {
-              var spec = network.getSpec();
-              var detail = new StringJoiner(", ").add(spec.getDriver());
-              network.getSubnetsList().forEach(each -> detail.add(each.getSubnet()));
-              return row(
-                      spec.getName(),
-                      Stacks.owner(Kinds.NETWORK, network),
-                      detail.toString(),
-                      users.getOrDefault(network.getId(), List.of()))
-                  .setCreatedAt(network.getCreatedAt());
-            });
+        .map(network -> {
+          var spec = network.getSpec();
+          var detail = new StringJoiner(", ").add(spec.getDriver());
+          network.getSubnetsList().forEach(each -> detail.add(each.getSubnet()));
+          return row(
+                  spec.getName(),
+                  Stacks.owner(Kinds.NETWORK, network),
+                  detail.toString(),
+                  users.getOrDefault(network.getId(), List.of()))
+              .setCreatedAt(network.getCreatedAt());
+        });
   }
 
   /// The managers know a volume by the services that mount it, and by the claims on it.
   private Stream<ResourceRow.Builder> volumes() {
     var users =
-        users(
-            spec ->
-                spec.getTaskTemplate().getContainerSpec().getMountsList().stream()
-                    .filter(
-                        mount ->
-                            mount.getType() == MountType.MOUNT_TYPE_VOLUME
-                                && !mount.getSource().isEmpty())
-                    .map(MountSpec::getSource));
+        users(spec ->
+            spec.getTaskTemplate().getContainerSpec().getMountsList().stream()
+                .filter(mount ->
+                    mount.getType() == MountType.MOUNT_TYPE_VOLUME && !mount.getSource().isEmpty())
+                .map(MountSpec::getSource));
     var nodes = new HashMap<String, Set<String>>();
     Function<String, Set<String>> nodesOf =
         volume -> nodes.computeIfAbsent(volume, _ -> new TreeSet<>(ViewText::compare));
-    users.forEach(
-        (volume, services) ->
-            nodesOf
-                .apply(volume)
-                .addAll(
-                    services.stream()
-                        .flatMap(service -> context.standing(service).tasks.stream())
-                        .filter(rated -> !SlotHistory.wasNeverAssigned(rated.task()))
-                        .map(rated -> context.nodeName(rated.task().getNodeId()))
-                        .toList()));
+    users.forEach((volume, services) ->
+        nodesOf
+            .apply(volume)
+            .addAll(
+                services.stream()
+                    .flatMap(service -> context.standing(service).tasks.stream())
+                    .filter(rated -> !SlotHistory.wasNeverAssigned(rated.task()))
+                    .map(rated -> context.nodeName(rated.task().getNodeId()))
+                    .toList()));
     for (var node : VolumeClaimHolders.of(context.state)) {
       for (var claim : node.getVolumeClaimsList()) {
         if (NodePaths.isPath(claim.getVolume())) {
@@ -152,40 +146,36 @@ record NetworkAndStorageViews(ViewContext context) {
       }
     }
     return nodes.entrySet().stream()
-        .map(
-            volume -> {
-              var services = users.getOrDefault(volume.getKey(), List.of());
-              var stacks = services.stream().map(ViewContext::stack).distinct().toList();
-              return row(
-                  volume.getKey(),
-                  stacks.size() == 1 ? stacks.getFirst() : "",
-                  UserText.some(volume.getValue(), NAMES_MAX),
-                  services);
-            });
+        .map(volume -> {
+          var services = users.getOrDefault(volume.getKey(), List.of());
+          var stacks = services.stream().map(ViewContext::stack).distinct().toList();
+          return row(
+              volume.getKey(),
+              stacks.size() == 1 ? stacks.getFirst() : "",
+              UserText.some(volume.getValue(), NAMES_MAX),
+              services);
+        });
   }
 
   private Stream<ResourceRow.Builder> files(Kind<Config> kind) {
     var isSecret = kind.equals(Kinds.SECRET);
     var users =
-        users(
-            spec ->
-                Stream.concat(
-                    FileReference.of(spec.getTaskTemplate()).stream()
-                        .filter(file -> file.secret() == isSecret)
-                        .map(FileReference::name),
-                    spec.getRoutesList().stream()
-                        .filter(_ -> isSecret)
-                        .flatMap(route -> Routes.secrets(route).stream())));
+        users(spec ->
+            Stream.concat(
+                FileReference.of(spec.getTaskTemplate()).stream()
+                    .filter(file -> file.secret() == isSecret)
+                    .map(FileReference::name),
+                spec.getRoutesList().stream()
+                    .filter(_ -> isSecret)
+                    .flatMap(route -> Routes.secrets(route).stream())));
     return context.state.objects(kind).values().stream()
         .filter(file -> !file.getSuperseded() && context.scope.sees(kind, file))
-        .map(
-            file -> {
-              var name = file.getSpec().getName();
-              var detail =
-                  isSecret ? "version " + file.getId() : file.getSpec().getData().size() + " bytes";
-              return row(
-                      name, Stacks.owner(kind, file), detail, users.getOrDefault(name, List.of()))
-                  .setCreatedAt(file.getCreatedAt());
-            });
+        .map(file -> {
+          var name = file.getSpec().getName();
+          var detail =
+              isSecret ? "version " + file.getId() : file.getSpec().getData().size() + " bytes";
+          return row(name, Stacks.owner(kind, file), detail, users.getOrDefault(name, List.of()))
+              .setCreatedAt(file.getCreatedAt());
+        });
   }
 }

@@ -81,11 +81,10 @@ final class SettingsText {
         values.add(rest + (isKey(steps.getLast()) ? "=" : " ") + field.getAfter());
       }
     }
-    settings.forEach(
-        (name, elements) ->
-            sheet.add(
-                name.charAt(0) + words(name).substring(1),
-                elements.entrySet().stream().flatMap(SettingsText::lines)));
+    settings.forEach((name, elements) ->
+        sheet.add(
+            name.charAt(0) + words(name).substring(1),
+            elements.entrySet().stream().flatMap(SettingsText::lines)));
     return sheet.facts;
   }
 

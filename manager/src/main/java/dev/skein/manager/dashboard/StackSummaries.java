@@ -45,9 +45,8 @@ record StackSummaries(ViewContext context) {
     recorded().forEach(stack -> members.put(stack.getSpec().getName(), new ArrayList<>()));
     context
         .services()
-        .forEach(
-            each ->
-                members.computeIfAbsent(ViewContext.stack(each), _ -> new ArrayList<>()).add(each));
+        .forEach(each ->
+            members.computeIfAbsent(ViewContext.stack(each), _ -> new ArrayList<>()).add(each));
     members.remove("");
     var page =
         ResultPage.of(
@@ -130,10 +129,9 @@ record StackSummaries(ViewContext context) {
             .addAllEvents(timeline.ofStack(context, name));
     var names = services.stream().map(each -> each.getSpec().getName()).collect(Collectors.toSet());
     context.problems().stream()
-        .filter(
-            it ->
-                names.contains(it.getService())
-                    || (it.getKind().equals("stack") && it.getName().equals(name)))
+        .filter(it ->
+            names.contains(it.getService())
+                || (it.getKind().equals("stack") && it.getName().equals(name)))
         .limit(OverviewView.PROBLEMS_MAX)
         .forEach(view::addProblems);
     if (stack != null) {

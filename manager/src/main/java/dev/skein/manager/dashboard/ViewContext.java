@@ -161,14 +161,12 @@ final class ViewContext {
   Optional<Load> load(Stream<Task> tasks) {
     return tasks
         .filter(task -> TaskStates.isRunning(task) && !isLost(task))
-        .map(
-            task ->
-                tasksByNode.computeIfAbsent(task.getNodeId(), this::reportedBy).get(task.getId()))
+        .map(task ->
+            tasksByNode.computeIfAbsent(task.getNodeId(), this::reportedBy).get(task.getId()))
         .filter(Objects::nonNull)
         .map(usage -> load(usage.getNanoCpus(), usage.getMemoryBytes()))
-        .reduce(
-            (a, b) ->
-                load(a.getNanoCpus() + b.getNanoCpus(), a.getMemoryBytes() + b.getMemoryBytes()));
+        .reduce((a, b) ->
+            load(a.getNanoCpus() + b.getNanoCpus(), a.getMemoryBytes() + b.getMemoryBytes()));
   }
 
   Optional<Load> load(List<Service> services) {

@@ -52,19 +52,18 @@ public final class MembershipReconciler {
   ///
   /// @param addr `host:port` of its RPC server
   public CompletableFuture<Void> admit(String nodeId, String addr, RaftMember member) {
-    return run(
-        () -> {
-          if (!arriving.add(member.id())) {
-            // The end of this request would let #stray remove the member before it has its node.
-            throw new StoreException.UnavailableException(
-                "this node is being added to the managers already; wait", null);
-          }
-          try {
-            add(nodeId, addr, member);
-          } finally {
-            arriving.remove(member.id());
-          }
-        });
+    return run(() -> {
+      if (!arriving.add(member.id())) {
+        // The end of this request would let #stray remove the member before it has its node.
+        throw new StoreException.UnavailableException(
+            "this node is being added to the managers already; wait", null);
+      }
+      try {
+        add(nodeId, addr, member);
+      } finally {
+        arriving.remove(member.id());
+      }
+    });
   }
 
   private void add(String nodeId, String addr, RaftMember member) {
@@ -95,21 +94,20 @@ public final class MembershipReconciler {
   /// Fails with [StoreException.UnavailableException] if the remaining members would have no
   /// quorum.
   public CompletableFuture<Void> dismiss(String nodeId) {
-    return run(
-        () -> {
-          var node = store.state().node(nodeId);
-          if (node == null || !node.hasManagerStatus()) {
-            return;
-          }
-          update(
-              nodeId,
-              known -> {
-                var demoted = known.toBuilder();
-                demoted.getSpecBuilder().setRole(NodeRole.NODE_ROLE_WORKER);
-                return demoted.build();
-              });
-          remove(node);
-        });
+    return run(() -> {
+      var node = store.state().node(nodeId);
+      if (node == null || !node.hasManagerStatus()) {
+        return;
+      }
+      update(
+          nodeId,
+          known -> {
+            var demoted = known.toBuilder();
+            demoted.getSpecBuilder().setRole(NodeRole.NODE_ROLE_WORKER);
+            return demoted.build();
+          });
+      remove(node);
+    });
   }
 
   /// Records why a node can't become a manager yet.
@@ -122,13 +120,12 @@ public final class MembershipReconciler {
 
   /// Deletes a node whose join failed.
   public CompletableFuture<Void> forget(String nodeId) {
-    return run(
-        () -> {
-          var node = store.state().node(nodeId);
-          if (node != null && !node.hasManagerStatus()) {
-            propose(ChangeSets.remove(Kinds.NODE, nodeId, node.getVersion()));
-          }
-        });
+    return run(() -> {
+      var node = store.state().node(nodeId);
+      if (node != null && !node.hasManagerStatus()) {
+        propose(ChangeSets.remove(Kinds.NODE, nodeId, node.getVersion()));
+      }
+    });
   }
 
   /// Makes one pending removal from the Raft group: a manager whose spec says worker, or a member
@@ -183,10 +180,9 @@ public final class MembershipReconciler {
             .filter(peer -> !peer.member().id().equals(from))
             .filter(peer -> Boolean.TRUE.equals(peer.reachable()))
             .findFirst()
-            .orElseThrow(
-                () ->
-                    new StoreException.UnavailableException(
-                        "no other manager can be reached that could lead", null));
+            .orElseThrow(() ->
+                new StoreException.UnavailableException(
+                    "no other manager can be reached that could lead", null));
     raft.transferLeadership(successor.member().id()).join();
   }
 
@@ -194,14 +190,13 @@ public final class MembershipReconciler {
   ///
   /// Fails with [StoreException.UnavailableException] if it can't be reached or is too far behind.
   public CompletableFuture<Void> lead(String nodeId) {
-    return run(
-        () -> {
-          var node = store.state().node(nodeId);
-          var raftId = node == null ? "" : node.getManagerStatus().getRaftId();
-          if (!raftId.equals(raft.leader().orElse(""))) {
-            raft.transferLeadership(raftId).join();
-          }
-        });
+    return run(() -> {
+      var node = store.state().node(nodeId);
+      var raftId = node == null ? "" : node.getManagerStatus().getRaftId();
+      if (!raftId.equals(raft.leader().orElse(""))) {
+        raft.transferLeadership(raftId).join();
+      }
+    });
   }
 
   private void removeFromGroup(String raftId) {

@@ -164,10 +164,8 @@ public final class MembershipService extends MembershipGrpc.MembershipImplBase {
     }
     keyring
         .export()
-        .forEach(
-            (id, key) ->
-                answer.addDataKeys(
-                    DataKey.newBuilder().setId(id).setKey(ByteString.copyFrom(key))));
+        .forEach((id, key) ->
+            answer.addDataKeys(DataKey.newBuilder().setId(id).setKey(ByteString.copyFrom(key))));
     return answer.setActiveDataKey(keyring.activeId()).build();
   }
 }

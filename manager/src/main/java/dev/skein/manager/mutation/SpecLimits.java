@@ -42,6 +42,7 @@ public final class SpecLimits {
 
   /// Maximum kinds of generic resources per task.
   public static final int GENERIC_RESOURCES = 64;
+
   /// Shortest progress deadline of an update.
   public static final Duration PROGRESS_DEADLINE_MIN = Duration.ofSeconds(1);
 

@@ -89,10 +89,9 @@ public final class FixedAddresses {
       ClusterState state, NetworkAttachmentConfig config, String address) {
     var isMac = address.equals(config.getMacAddress());
     return NetworkCatalog.matching(state, config.getTarget()).stream()
-        .flatMap(
-            network ->
-                Stream.ofNullable(isMac ? address : in(network.getSubnetsList(), address))
-                    .map(whole -> UniqueClaims.in(network.getId(), whole)));
+        .flatMap(network ->
+            Stream.ofNullable(isMac ? address : in(network.getSubnetsList(), address))
+                .map(whole -> UniqueClaims.in(network.getId(), whole)));
   }
 
   /// Returns why the service can't have its addresses in one network, apart from clashes, or null.

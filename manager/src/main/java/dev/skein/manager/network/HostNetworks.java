@@ -68,9 +68,8 @@ public final class HostNetworks {
     return networks.stream()
         .filter(each -> each.range.overlaps(range))
         .findFirst()
-        .map(
-            each ->
-                "subnet %s overlaps the network %s of node %s, and tasks in this network can't connect to machines in that subnet"
-                    .formatted(subnet, each.range, each.node));
+        .map(each ->
+            "subnet %s overlaps the network %s of node %s, and tasks in this network can't connect to machines in that subnet"
+                .formatted(subnet, each.range, each.node));
   }
 }

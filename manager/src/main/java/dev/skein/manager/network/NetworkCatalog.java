@@ -58,11 +58,10 @@ public final class NetworkCatalog {
       return List.of(stored);
     }
     return all(state).stream()
-        .filter(
-            each ->
-                isPredefined(each)
-                    ? each.getId().equals(ref)
-                    : !ref.isEmpty() && each.getId().startsWith(ref))
+        .filter(each ->
+            isPredefined(each)
+                ? each.getId().equals(ref)
+                : !ref.isEmpty() && each.getId().startsWith(ref))
         .toList();
   }
 

@@ -112,13 +112,12 @@ public final class ClusterMetrics {
               Boolean.toString(each.getCausedBy().isEmpty()));
       counts.merge(labels, 1, Integer::sum);
     }
-    counts.forEach(
-        (labels, count) ->
-            metrics.gauge(
-                "skein_problems",
-                "The problems that \"skein alert ls\" lists.",
-                count,
-                labels.toArray(String[]::new)));
+    counts.forEach((labels, count) ->
+        metrics.gauge(
+            "skein_problems",
+            "The problems that \"skein alert ls\" lists.",
+            count,
+            labels.toArray(String[]::new)));
   }
 
   private static void images(Metrics metrics, ClusterState state) {
@@ -145,26 +144,25 @@ public final class ClusterMetrics {
         byService.computeIfAbsent(name, _ -> new ArrayList<>()).add(volume);
       }
     }
-    byService.forEach(
-        (name, own) -> {
-          for (var health : VolumeBackupStates.Health.values()) {
-            metrics.gauge(
-                "skein_volume_backups",
-                "Volumes of the service, by backup state.",
-                (double) own.stream().filter(it -> it.health() == health).count(),
-                "service",
-                name,
-                "state",
-                health.name().toLowerCase(Locale.ROOT));
-          }
-          var times = own.stream().map(it -> Objects.requireNonNullElse(it.last(), Instant.EPOCH));
-          metrics.gauge(
-              "skein_volume_backup_last_success_timestamp_seconds",
-              "Last backup time of the least recently backed-up volume; 0 if any has no backup.",
-              (double) times.mapToLong(Instant::getEpochSecond).min().orElseThrow(),
-              "service",
-              name);
-        });
+    byService.forEach((name, own) -> {
+      for (var health : VolumeBackupStates.Health.values()) {
+        metrics.gauge(
+            "skein_volume_backups",
+            "Volumes of the service, by backup state.",
+            (double) own.stream().filter(it -> it.health() == health).count(),
+            "service",
+            name,
+            "state",
+            health.name().toLowerCase(Locale.ROOT));
+      }
+      var times = own.stream().map(it -> Objects.requireNonNullElse(it.last(), Instant.EPOCH));
+      metrics.gauge(
+          "skein_volume_backup_last_success_timestamp_seconds",
+          "Last backup time of the least recently backed-up volume; 0 if any has no backup.",
+          (double) times.mapToLong(Instant::getEpochSecond).min().orElseThrow(),
+          "service",
+          name);
+    });
   }
 
   private static void standby(Metrics metrics, ClusterState state, VolumeJob job, Instant now) {

@@ -15,22 +15,20 @@ public final class ExecTarget {
   /// Prefers a task that is to go on running.
   ///
   /// @param ref `SERVICE` for its first running task, `SERVICE.SLOT`, `SERVICE.NODE`, or a task's
-  ///     id
+  ///   id
   /// @throws Rejection if there is no such task, or it does not run
   public static Task find(ReadScope scope, String ref) throws Rejection {
     return candidates(scope, ref).stream()
-        .filter(
-            task ->
-                task.getStatus().hasContainerStatus()
-                    && !TaskStates.isTerminal(task.getStatus().getState()))
+        .filter(task ->
+            task.getStatus().hasContainerStatus()
+                && !TaskStates.isTerminal(task.getStatus().getState()))
         .min(
             Comparator.comparing(Task::getDesiredState)
                 .thenComparingInt(Task::getSlot)
                 .thenComparing(Task::getId))
-        .orElseThrow(
-            () ->
-                Rejection.precondition(
-                    "%s has no running task: see \"skein service ps SERVICE\"", ref));
+        .orElseThrow(() ->
+            Rejection.precondition(
+                "%s has no running task: see \"skein service ps SERVICE\"", ref));
   }
 
   /// The only task of a one-off run.

@@ -34,13 +34,12 @@ final class SecretLosses {
       }
     }
     return names.stream()
-        .map(
-            name ->
-                Losses.of(
-                    LossType.LOSS_TYPE_ROTATION,
-                    name,
-                    "secret %s gets back a value that was replaced",
-                    name))
+        .map(name ->
+            Losses.of(
+                LossType.LOSS_TYPE_ROTATION,
+                name,
+                "secret %s gets back a value that was replaced",
+                name))
         .toList();
   }
 

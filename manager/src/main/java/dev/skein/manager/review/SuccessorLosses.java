@@ -81,11 +81,9 @@ final class SuccessorLosses {
           changed.stream()
               .map(ChangedService::is)
               .filter(service -> later.containsKey(service.getId()))
-              .filter(
-                  service ->
-                      Collections.disjoint(
-                          dependencies.getOrDefault(service.getSpec().getName(), Set.of()),
-                          unfinished))
+              .filter(service ->
+                  Collections.disjoint(
+                      dependencies.getOrDefault(service.getSpec().getName(), Set.of()), unfinished))
               .toList();
       for (var service : PlacementOrder.ofUpdates(due, state)) {
         outdated(Objects.requireNonNull(later.remove(service.getId())))

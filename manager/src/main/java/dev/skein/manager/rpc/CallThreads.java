@@ -10,8 +10,8 @@ import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 
 /// Chooses the thread of each call. A call that can't block stays on the network thread, which
-/// saves several hand-overs. The server's own executor must be direct, so listeners of any
-/// call's `Context` run on the network thread, too.
+/// saves several hand-overs. The server's own executor must be direct, so listeners of any call's
+/// `Context` run on the network thread, too.
 ///
 /// @param nonBlocking the methods that return at once
 /// @param allowed whether the caller may use them: a refusal writes the audit log, which may block

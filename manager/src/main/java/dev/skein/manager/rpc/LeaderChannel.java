@@ -29,9 +29,9 @@ import org.jspecify.annotations.Nullable;
 /// [Status#UNKNOWN], unless its method is idempotent. Any other error status means that the change
 /// was not made.
 ///
-/// A leader that hangs or is cut off does not end its calls. When another manager leads, calls
-/// that can be repeated move there if they have a deadline. A call without a deadline is a stream,
-/// which may be silent for long.
+/// A leader that hangs or is cut off does not end its calls. When another manager leads, calls that
+/// can be repeated move there if they have a deadline. A call without a deadline is a stream, which
+/// may be silent for long.
 public final class LeaderChannel extends Channel {
 
   /// Trailer of a call that was refused before it did anything, and so can be retried elsewhere.

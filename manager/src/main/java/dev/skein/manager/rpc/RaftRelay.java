@@ -38,15 +38,14 @@ final class RaftRelay extends ChannelInboundHandlerAdapter {
                 new InetSocketAddress(host, raft.getPort()),
                 host instanceof Inet4Address ? source(caller) : null);
     var opened = caller.eventLoop().<Channel>newPromise();
-    connecting.addListener(
-        done -> {
-          if (done.isSuccess() && caller.isActive()) {
-            opened.setSuccess(connecting.channel());
-          } else {
-            var _ = connecting.channel().close();
-            opened.cancel(false);
-          }
-        });
+    connecting.addListener(done -> {
+      if (done.isSuccess() && caller.isActive()) {
+        opened.setSuccess(connecting.channel());
+      } else {
+        var _ = connecting.channel().close();
+        opened.cancel(false);
+      }
+    });
     return opened;
   }
 

@@ -17,8 +17,8 @@ record RetryPolicy(MethodDescriptor<?, ?> method, boolean hasChangeId) {
   }
 
   /// Whether a leader has said what became of a change that was in doubt. A method that can't
-  /// answer from a receipt may refuse its repetition for the very reason that the change was
-  /// made. So may access control, which comes before the receipt: the change may have revoked the
+  /// answer from a receipt may refuse its repetition for the very reason that the change was made.
+  /// So may access control, which comes before the receipt: the change may have revoked the
   /// caller's token, or demoted its node.
   boolean isConclusive(Status status) {
     return switch (status.getCode()) {

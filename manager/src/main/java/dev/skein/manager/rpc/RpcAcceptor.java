@@ -161,12 +161,11 @@ public final class RpcAcceptor implements AutoCloseable {
       } else {
         var tls = pipeline.get(SslHandler.class);
         tls.handshakeFuture()
-            .addListener(
-                handshake -> {
-                  if (handshake.isSuccess()) {
-                    guard.handshakeSucceeded(tls.engine().getSession(), context.executor());
-                  }
-                });
+            .addListener(handshake -> {
+              if (handshake.isSuccess()) {
+                guard.handshakeSucceeded(tls.engine().getSession(), context.executor());
+              }
+            });
       }
       pipeline.remove(this);
     }

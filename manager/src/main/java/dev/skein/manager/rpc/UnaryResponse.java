@@ -53,22 +53,21 @@ public final class UnaryResponse {
   /// Sends the result of `work` or its status, from the thread that completes it. Doesn't block.
   public static <T> void when(StreamObserver<T> observer, CompletableFuture<T> work) {
     var _ =
-        work.whenComplete(
-            (answer, failure) -> {
-              if (failure == null) {
-                observer.onNext(answer);
-                observer.onCompleted();
-                return;
-              }
-              switch (unwrapped(failure)) {
-                case StatusException refused -> observer.onError(refused);
-                case StoreException failed -> observer.onError(statusOf(failed));
-                case Throwable bug -> {
-                  LOG.error("a call failed", bug);
-                  observer.onError(bug);
-                }
-              }
-            });
+        work.whenComplete((answer, failure) -> {
+          if (failure == null) {
+            observer.onNext(answer);
+            observer.onCompleted();
+            return;
+          }
+          switch (unwrapped(failure)) {
+            case StatusException refused -> observer.onError(refused);
+            case StoreException failed -> observer.onError(statusOf(failed));
+            case Throwable bug -> {
+              LOG.error("a call failed", bug);
+              observer.onError(bug);
+            }
+          }
+        });
   }
 
   /// A future's failure without the wrapper that later stages add.

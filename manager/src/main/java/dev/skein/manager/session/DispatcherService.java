@@ -223,11 +223,10 @@ public final class DispatcherService extends DispatcherGrpc.DispatcherImplBase
         open = true;
         loop.opened(stream, message);
       } else {
-        loop.execute(
-            () ->
-                stream.fail(
-                    Status.INVALID_ARGUMENT.withDescription("a session begins with a hello"),
-                    new Metadata()));
+        loop.execute(() ->
+            stream.fail(
+                Status.INVALID_ARGUMENT.withDescription("a session begins with a hello"),
+                new Metadata()));
       }
     }
 

@@ -103,12 +103,11 @@ public record BindVolumeQueries(ClusterState state, VolumeQueries questions) {
     return Stacks.definition(state, target).getServicesList().stream()
         .flatMap(service -> mounts(service.getSpec()).stream())
         .filter(mount -> ImageName.isValid(mount.getVolumeOptions().getSeedImage()))
-        .map(
-            mount ->
-                SeedOffer.newBuilder()
-                    .setVolume(mount.getSource())
-                    .setSeed(ImageName.parse(mount.getVolumeOptions().getSeedImage()).digest())
-                    .build())
+        .map(mount ->
+            SeedOffer.newBuilder()
+                .setVolume(mount.getSource())
+                .setSeed(ImageName.parse(mount.getVolumeOptions().getSeedImage()).digest())
+                .build())
         .distinct()
         .toList();
   }

@@ -117,14 +117,13 @@ final class DeploymentReview {
     var reopened = inMaintenance(was);
     reopened.removeAll(inMaintenance(is));
     return reopened.stream()
-        .map(
-            address ->
-                Losses.of(
-                    LossType.LOSS_TYPE_MAINTENANCE,
-                    address,
-                    "service %s: this ends the maintenance of %s",
-                    was.getName(),
-                    address))
+        .map(address ->
+            Losses.of(
+                LossType.LOSS_TYPE_MAINTENANCE,
+                address,
+                "service %s: this ends the maintenance of %s",
+                was.getName(),
+                address))
         .toList();
   }
 

@@ -243,12 +243,11 @@ final class DeploymentTracker {
     var wasAwaited =
         crashing.wanted().getDependsOnList().stream()
             .filter(each -> each.getService().equals(name))
-            .anyMatch(
-                each ->
-                    each.getCondition() == DependencyCondition.DEPENDENCY_CONDITION_COMPLETED
-                        || (each.getCondition() == DependencyCondition.DEPENDENCY_CONDITION_HEALTHY
-                            && Defaults.hasHealthcheck(
-                                other.wanted().getSpec().getTaskTemplate().getContainerSpec())));
+            .anyMatch(each ->
+                each.getCondition() == DependencyCondition.DEPENDENCY_CONDITION_COMPLETED
+                    || (each.getCondition() == DependencyCondition.DEPENDENCY_CONDITION_HEALTHY
+                        && Defaults.hasHealthcheck(
+                            other.wanted().getSpec().getTaskTemplate().getContainerSpec())));
     if (health == null || wasAwaited || health.restarts() > 0 || !wasReplaced(name)) {
       return false;
     }

@@ -143,9 +143,8 @@ final class EditAdmission {
     if (!isSettled
         || FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE
         || Stacks.definition(state, latest).getServicesList().stream()
-            .noneMatch(
-                wanted ->
-                    new ServiceDeployStep(state, stack, wanted, _ -> false, now).hasDrifted())) {
+            .noneMatch(wanted ->
+                new ServiceDeployStep(state, stack, wanted, _ -> false, now).hasDrifted())) {
       return stack;
     }
     var definition = running(state, stack).setId(ids.next()).build();

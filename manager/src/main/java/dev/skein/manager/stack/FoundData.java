@@ -38,8 +38,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
 /// The data that nodes have for the mounts which a change adds, and that the state does not show:
-/// in paths, in Docker's volumes, and in volumes that were just filled. Pure,
-/// except for [#ask].
+/// in paths, in Docker's volumes, and in volumes that were just filled. Pure, except for [#ask].
 ///
 /// @param answers by the nodes' ids
 public record FoundData(Map<String, VolumeAnswer> answers) {
@@ -98,12 +97,11 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
         }
       }
     }
-    added.removeIf(
-        each -> {
-          var old = state.serviceByName(each.spec.getName());
-          return (each.source + each.path).contains("{{")
-              || (old != null && VolumeLocator.mounts(old, each.source));
-        });
+    added.removeIf(each -> {
+      var old = state.serviceByName(each.spec.getName());
+      return (each.source + each.path).contains("{{")
+          || (old != null && VolumeLocator.mounts(old, each.source));
+    });
     return added;
   }
 
@@ -149,15 +147,14 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
     Verdict(ClusterState state, List<ServiceSpec> specs, boolean ties) {
       this.state = state;
       var silent = new ArrayList<Node>();
-      answers.forEach(
-          (id, answer) -> {
-            var node = state.node(id);
-            if (node != null && answer.hasFound()) {
-              nodes.put(id, withVolumes(node, answer));
-            } else if (node != null) {
-              silent.add(node);
-            }
-          });
+      answers.forEach((id, answer) -> {
+        var node = state.node(id);
+        if (node != null && answer.hasFound()) {
+          nodes.put(id, withVolumes(node, answer));
+        } else if (node != null) {
+          silent.add(node);
+        }
+      });
       if (!silent.isEmpty()) {
         warnings.add(
             "node %s did not tell within %d s whether it has data for the new mounts"
@@ -185,12 +182,9 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
 
     private List<Node> having(Predicate<DataSources> data) {
       return nodes.values().stream()
-          .filter(
-              node ->
-                  data.test(
-                      answers
-                          .getOrDefault(node.getId(), VolumeAnswer.getDefaultInstance())
-                          .getFound()))
+          .filter(node ->
+              data.test(
+                  answers.getOrDefault(node.getId(), VolumeAnswer.getDefaultInstance()).getFound()))
           .toList();
     }
 
@@ -262,10 +256,9 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
       for (var node : nodes.values()) {
         if (needs.constraintsHold(node)
             && node.getVolumeClaimsList().stream()
-                .anyMatch(
-                    claim ->
-                        claim.getService().equals(name)
-                            && VolumeLocator.mounts(service, claim.getVolume()))) {
+                .anyMatch(claim ->
+                    claim.getService().equals(name)
+                        && VolumeLocator.mounts(service, claim.getVolume()))) {
           homes.add(node);
         }
       }

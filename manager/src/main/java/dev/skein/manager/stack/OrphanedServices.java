@@ -49,12 +49,11 @@ final class OrphanedServices {
   static List<Service> predecessors(
       ClusterState state, StackRevision revision, ServiceSpec wanted) {
     return state.services().values().stream()
-        .filter(
-            other ->
-                other.getPendingDelete()
-                    ? state.tasksOfService(other.getId()).stream()
-                        .anyMatch(task -> SlotHistory.mayStillRun(task, state))
-                    : revision.getRemovalsList().contains(other.getSpec().getName()))
+        .filter(other ->
+            other.getPendingDelete()
+                ? state.tasksOfService(other.getId()).stream()
+                    .anyMatch(task -> SlotHistory.mayStillRun(task, state))
+                : revision.getRemovalsList().contains(other.getSpec().getName()))
         .filter(other -> Stacks.owner(other.getSpec()).equals(Stacks.owner(wanted)))
         .filter(other -> handedOver(state, other, wanted) != null)
         .toList();
@@ -82,10 +81,8 @@ final class OrphanedServices {
             .filter(mount -> mount.getType() == MountType.MOUNT_TYPE_VOLUME)
             .filter(mount -> !onlyWritten || !mount.getReadOnly())
             .map(MountSpec::getSource)
-            .filter(
-                source ->
-                    !source.isEmpty()
-                        && !source.matches(".*\\.(Service|Task\\.(ID|Name)).*\\}\\}.*"));
+            .filter(source ->
+                !source.isEmpty() && !source.matches(".*\\.(Service|Task\\.(ID|Name)).*\\}\\}.*"));
     return Stream.concat(volumes, paths.keySet().stream()).toList();
   }
 
@@ -126,13 +123,12 @@ final class OrphanedServices {
       foreign.stream()
           .filter(claim -> key.startsWith("_") && claim.getService().endsWith(key))
           .filter(claim -> !volumes.contains(claim.getVolume()))
-          .filter(
-              claim -> {
-                var project =
-                    claim.getService().substring(0, claim.getService().length() - key.length());
-                return volumes.contains(
-                    claim.getVolume().replaceFirst("^" + Pattern.quote(project), stack));
-              })
+          .filter(claim -> {
+            var project =
+                claim.getService().substring(0, claim.getService().length() - key.length());
+            return volumes.contains(
+                claim.getVolume().replaceFirst("^" + Pattern.quote(project), stack));
+          })
           .findFirst()
           .ifPresent(claim -> warnings.add(dataNotShared(state, spec, claim)));
     }

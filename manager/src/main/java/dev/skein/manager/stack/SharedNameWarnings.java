@@ -40,12 +40,9 @@ final class SharedNameWarnings {
     }
     stacks.remove("");
     var lookups = new TreeSet<String>();
-    stacks.forEach(
-        (owner, services) ->
-            services.forEach(
-                asker ->
-                    lookups.addAll(
-                        ambiguous(asker, services, owner.equals(stack) ? foreign : own))));
+    stacks.forEach((owner, services) ->
+        services.forEach(asker ->
+            lookups.addAll(ambiguous(asker, services, owner.equals(stack) ? foreign : own))));
     return lookups.isEmpty()
         ? List.of()
         : List.of(

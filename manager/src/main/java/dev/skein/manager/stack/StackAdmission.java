@@ -467,13 +467,12 @@ public final class StackAdmission {
     var named =
         changes.stream()
             .sorted(Comparator.comparing(each -> each.getKindValue() != Kinds.SERVICE.number()))
-            .map(
-                each ->
-                    "%s %s %s"
-                        .formatted(
-                            LetterCase.lower(each.getAction().name().replace("STACK_ACTION_", "")),
-                            Kinds.of(each.getKindValue()),
-                            each.getName()))
+            .map(each ->
+                "%s %s %s"
+                    .formatted(
+                        LetterCase.lower(each.getAction().name().replace("STACK_ACTION_", "")),
+                        Kinds.of(each.getKindValue()),
+                        each.getName()))
             .toList();
     return changes.isEmpty() ? "no change" : UserText.some(named, CHANGES_NAMED);
   }

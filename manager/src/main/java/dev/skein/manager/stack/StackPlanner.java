@@ -357,11 +357,10 @@ public final class StackPlanner implements Planner {
       var addresses = wanted.getRoutesList().stream().map(Routes::address).toList();
       var all = wanted.getEndpointSpec().getPortsList().stream().anyMatch(this::isOfRoutes);
       return holder.getSpec().getRoutesList().stream()
-          .filter(
-              route ->
-                  all
-                      || addresses.contains(Routes.address(route))
-                      || ClusterRoutes.disagreement(route, wanted) != null)
+          .filter(route ->
+              all
+                  || addresses.contains(Routes.address(route))
+                  || ClusterRoutes.disagreement(route, wanted) != null)
           .toList();
     }
 
@@ -378,11 +377,10 @@ public final class StackPlanner implements Planner {
           .filter(port -> port.getPublishedPort() != 0)
           .filter(port -> port.getPublishedPort() == taken.getPublishedPort())
           .filter(port -> Ports.protocol(port) == Ports.protocol(taken))
-          .anyMatch(
-              port ->
-                  !ServicePorts.isHostMode(port)
-                      || !ServicePorts.isHostMode(taken)
-                      || (isRemoval(holder) && step.action() != ServiceDeployStep.Action.WATCH));
+          .anyMatch(port ->
+              !ServicePorts.isHostMode(port)
+                  || !ServicePorts.isHostMode(taken)
+                  || (isRemoval(holder) && step.action() != ServiceDeployStep.Action.WATCH));
     }
 
     /// The holder would give the ports up only after the step, which waits for them.

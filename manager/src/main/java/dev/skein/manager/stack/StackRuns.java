@@ -155,11 +155,10 @@ public final class StackRuns {
     var task = spec.getTaskTemplateBuilder().clearRestartPolicy();
     task.getRestartPolicyBuilder().setCondition(RestartCondition.RESTART_CONDITION_NONE);
     task.getNetworksBuilderList()
-        .forEach(
-            each -> {
-              var target = each.getTarget();
-              each.clear().setTarget(target);
-            });
+        .forEach(each -> {
+          var target = each.getTarget();
+          each.clear().setTarget(target);
+        });
     task.getPlacementBuilder().addAllConstraints(constraints(state, service));
     var container = task.getContainerSpecBuilder().clearHostname().clearTty().clearOpenStdin();
     container.setHealthcheck(Healthcheck.newBuilder().addTest("NONE"));
@@ -189,18 +188,13 @@ public final class StackRuns {
             : 1;
     var claims =
         VolumeClaimHolders.of(state).stream()
-            .flatMap(
-                node ->
-                    node.getVolumeClaimsList().stream()
-                        .map(claim -> Map.entry(node.getId(), claim)))
-            .filter(
-                each ->
-                    volumes.contains(each.getValue().getVolume())
-                        || isOwnPath(spec, each.getValue()))
+            .flatMap(node ->
+                node.getVolumeClaimsList().stream().map(claim -> Map.entry(node.getId(), claim)))
+            .filter(each ->
+                volumes.contains(each.getValue().getVolume()) || isOwnPath(spec, each.getValue()))
             .sorted(
-                Comparator.comparing(
-                        (Map.Entry<String, VolumeClaim> each) ->
-                            !each.getValue().getService().equals(spec.getName()))
+                Comparator.comparing((Map.Entry<String, VolumeClaim> each) ->
+                        !each.getValue().getService().equals(spec.getName()))
                     .thenComparing(each -> !each.getValue().getSlotsList().contains(slot)))
             .map(Map.Entry::getKey);
 

@@ -45,10 +45,9 @@ final class StackVolumes {
         continue;
       }
       var declared = mounted(specs, node, false);
-      names.removeIf(
-          name ->
-              !declared.contains(name)
-                  && specs.stream().noneMatch(it -> AnonymousVolumes.isOf(name, it.getName())));
+      names.removeIf(name ->
+          !declared.contains(name)
+              && specs.stream().noneMatch(it -> AnonymousVolumes.isOf(name, it.getName())));
       names.removeAll(mounted(specs, node, true));
       VolumeReferences.of(state, node, names)
           .getUsersList()

@@ -45,13 +45,11 @@ public final class StopStartPlanner implements Planner {
     }
     var changes = new ArrayList<Change>();
     var wakes = new ArrayList<Wakeup>();
-    groups.forEach(
-        (order, services) -> {
-          changes.addAll(next(state, order, services, now));
-          wakes.add(
-              new Wakeup(
-                  new DirtyKey.OfService(services.getFirst().getId()), now.plus(LOOK_AGAIN)));
-        });
+    groups.forEach((order, services) -> {
+      changes.addAll(next(state, order, services, now));
+      wakes.add(
+          new Wakeup(new DirtyKey.OfService(services.getFirst().getId()), now.plus(LOOK_AGAIN)));
+    });
     return new Plan(changes, wakes);
   }
 

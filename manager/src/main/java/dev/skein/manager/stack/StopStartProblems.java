@@ -20,14 +20,13 @@ public final class StopStartProblems {
     return seen.state().services().values().stream()
         .filter(Service::hasOrder)
         .filter(it -> Times.instant(it.getOrder().getSince()).plus(PATIENCE).isBefore(seen.now()))
-        .<Problem>mapMulti(
-            (service, found) -> {
-              if (service.getStopped() && !StopStartSteps.isDown(seen.state(), service)) {
-                found.accept(notEnded(service));
-              } else if (service.getStopped() && service.getOrder().getStart()) {
-                found.accept(notStarted(service));
-              }
-            })
+        .<Problem>mapMulti((service, found) -> {
+          if (service.getStopped() && !StopStartSteps.isDown(seen.state(), service)) {
+            found.accept(notEnded(service));
+          } else if (service.getStopped() && service.getOrder().getStart()) {
+            found.accept(notStarted(service));
+          }
+        })
         .toList();
   }
 

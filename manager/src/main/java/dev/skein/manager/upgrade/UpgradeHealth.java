@@ -55,12 +55,11 @@ record UpgradeHealth(ClusterState state, Set<String> reachable, Node node) {
         .filter(Objects::nonNull)
         .filter(this::hasSpentItsBudget)
         .findFirst()
-        .map(
-            service ->
-                (WorkloadGroups.isClustered(service)
-                        ? "service %s is clustered, and a member of its cluster is down"
-                        : "service %s has used up its --max-unavailable")
-                    .formatted(service.getSpec().getName()));
+        .map(service ->
+            (WorkloadGroups.isClustered(service)
+                    ? "service %s is clustered, and a member of its cluster is down"
+                    : "service %s has used up its --max-unavailable")
+                .formatted(service.getSpec().getName()));
   }
 
   private boolean hasSpentItsBudget(Service service) {

@@ -205,11 +205,10 @@ class AdmissionTest {
     assertThat(service.getPreviousSpecVersion()).isEqualTo(1);
     assertThat(service.getRevisionsList())
         .singleElement()
-        .satisfies(
-            revision -> {
-              assertThat(revision.getVersion()).isEqualTo(1);
-              assertThat(revision.getTask()).isEqualTo(Specs.web().getTaskTemplate());
-            });
+        .satisfies(revision -> {
+          assertThat(revision.getVersion()).isEqualTo(1);
+          assertThat(revision.getTask()).isEqualTo(Specs.web().getTaskTemplate());
+        });
     admit(update(changed("web", publishing("web", ingress(8080, 80)))));
     assertThat(service("web").getSpecVersion()).isEqualTo(3);
     assertThat(service("web").getRevisionsCount()).isEqualTo(2);

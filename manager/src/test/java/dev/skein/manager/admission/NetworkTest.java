@@ -464,12 +464,8 @@ class NetworkTest {
         node -> {
           var description = node.getDescriptionBuilder().clearContainerNetworks();
           Stream.of(networks)
-              .forEach(
-                  each ->
-                      description
-                          .addContainerNetworksBuilder()
-                          .setContainerId("c")
-                          .setTarget(each));
+              .forEach(each ->
+                  description.addContainerNetworksBuilder().setContainerId("c").setTarget(each));
           return node;
         });
     return Objects.requireNonNull(world.settle().state().node(nodeId))

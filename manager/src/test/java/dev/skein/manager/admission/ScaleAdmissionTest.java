@@ -224,18 +224,15 @@ class ScaleAdmissionTest {
                 .setPurpose(RearrangementPurpose.REARRANGEMENT_PURPOSE_CONSOLIDATE)));
     assertThat(
             world.state().nodes().values().stream()
-                .filter(
-                    node ->
-                        node.getSpec().getAvailability()
-                            == NodeAvailability.NODE_AVAILABILITY_PAUSE))
+                .filter(node ->
+                    node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_PAUSE))
         .as("two of 1.5 GB fit on 4 GB, three do not")
         .hasSize(1)
-        .allSatisfy(
-            node -> {
-              world.work();
-              assertThat(world.state().tasksOfNode(node.getId()))
-                  .noneMatch(task -> world.running(task.getServiceId()).contains(task));
-            });
+        .allSatisfy(node -> {
+          world.work();
+          assertThat(world.state().tasksOfNode(node.getId()))
+              .noneMatch(task -> world.running(task.getServiceId()).contains(task));
+        });
     assertThat(List.of("one", "two", "three"))
         .allSatisfy(name -> assertThat(world.running(name)).hasSize(1));
   }
@@ -249,9 +246,8 @@ class ScaleAdmissionTest {
     assertThat(proposal().getMovesList()).isEmpty();
     assertThat(proposal().getRemarksList())
         .hasSize(2)
-        .allMatch(
-            remark ->
-                remark.getText().matches("web\\.[12] stays, so that its service is on two nodes"));
+        .allMatch(remark ->
+            remark.getText().matches("web\\.[12] stays, so that its service is on two nodes"));
     world.removeService("web").work();
     world.create(World.replicated("free", 1)).work();
     assertThat(proposal().getRemarksList())

@@ -110,10 +110,9 @@ final class SecretVariableAdmissionTest {
   void onlyTrailingNewlinesAreRemoved() {
     var reference = FileReference.of(using("A").getTaskTemplate()).getFirst();
     Map.of("a\n\n", "a", "\n a\nb \n", "\n a\nb ", "a\r\n", "a\r", "\n", "")
-        .forEach(
-            (data, value) ->
-                assertThat(SecretVariables.of(Map.of(reference, ByteString.copyFromUtf8(data))))
-                    .isEqualTo(Map.of("A", value)));
+        .forEach((data, value) ->
+            assertThat(SecretVariables.of(Map.of(reference, ByteString.copyFromUtf8(data))))
+                .isEqualTo(Map.of("A", value)));
   }
 
   @Test

@@ -322,10 +322,9 @@ class ControlServiceTest {
   @Test
   void aChangeNeitherBlocksNorLeavesTheNetworkThread() throws Exception {
     var stored = new CompletableFuture<Boolean>();
-    store.beforeProposals.add(
-        () -> {
-          var _ = stored.orTimeout(30, TimeUnit.SECONDS).join();
-        });
+    store.beforeProposals.add(() -> {
+      var _ = stored.orTimeout(30, TimeUnit.SECONDS).join();
+    });
     // In process, the calling thread is the network thread.
     var answer =
         ControlGrpc.newFutureStub(Objects.requireNonNull(channel))
@@ -388,10 +387,9 @@ class ControlServiceTest {
 
   @Test
   void aBugInAChangeEndsItsCall() {
-    store.beforeProposals.add(
-        () -> {
-          throw new StackOverflowError();
-        });
+    store.beforeProposals.add(() -> {
+      throw new StackOverflowError();
+    });
     assertThat(failure(this::create)).startsWith("UNKNOWN");
   }
 
@@ -509,10 +507,8 @@ class ControlServiceTest {
       var event = Objects.requireNonNull(stream.read());
       assertThat(event.getType() + " " + event.getAction()).isEqualTo("service create");
       var resumed =
-          context.call(
-              () ->
-                  control()
-                      .events(EventsRequest.newBuilder().setAfterIndex(event.getIndex()).build()));
+          context.call(() ->
+              control().events(EventsRequest.newBuilder().setAfterIndex(event.getIndex()).build()));
       control().removeService(RemoveServiceRequest.newBuilder().setRef("web").build());
       assertThat(Objects.requireNonNull(resumed.read()).getAction()).isEqualTo("remove");
       assertThat(Objects.requireNonNull(stream.read()).getAction()).isEqualTo("remove");

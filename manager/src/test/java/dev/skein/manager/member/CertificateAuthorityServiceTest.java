@@ -128,10 +128,9 @@ class CertificateAuthorityServiceTest {
     assertThatThrownBy(
             () -> stub.getRootCertificate(GetRootCertificateRequest.getDefaultInstance()))
         .hasMessage("UNAVAILABLE: this manager does not know the swarm's state yet; try again")
-        .extracting(
-            e ->
-                requireNonNull(Status.trailersFromThrowable(e))
-                    .get(CertificateAuthorityService.NO_STATE))
+        .extracting(e ->
+            requireNonNull(Status.trailersFromThrowable(e))
+                .get(CertificateAuthorityService.NO_STATE))
         .isNotNull();
   }
 }

@@ -35,10 +35,9 @@ final class RaftAddressTest {
   void anythingElseIsRefusedAndNotRepeatedAtLength(String address) {
     assertThatExceptionOfType(StatusException.class)
         .isThrownBy(() -> RaftAddress.member("a", address.replace("LONG", "x".repeat(600_000))))
-        .satisfies(
-            refused ->
-                assertThat(refused.getStatus().getDescription())
-                    .hasSizeLessThan(500)
-                    .doesNotContain("\u001B"));
+        .satisfies(refused ->
+            assertThat(refused.getStatus().getDescription())
+                .hasSizeLessThan(500)
+                .doesNotContain("\u001B"));
   }
 }

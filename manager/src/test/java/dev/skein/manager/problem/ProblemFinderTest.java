@@ -441,19 +441,18 @@ final class ProblemFinderTest {
             "replicas-failing", List.of("typo", "db"),
             "replicas-failing/db", List.of("db"),
             "other", List.<String>of());
-    muted.forEach(
-        (subject, names) -> {
-          var cluster = world.state().cluster().toBuilder().clearAlertMutes();
-          cluster
-              .addAlertMutesBuilder()
-              .setSubject(subject)
-              .setUntil(Times.timestamp(world.now().plusSeconds(5)));
-          world.change(ChangeSets.update(cluster.build()));
-          assertThat(problems().stream().filter(Problem::hasMutedUntil).map(Problem::getName))
-              .isEqualTo(names);
-          world.elapse(ofSeconds(5));
-          assertThat(problems()).noneMatch(Problem::hasMutedUntil);
-        });
+    muted.forEach((subject, names) -> {
+      var cluster = world.state().cluster().toBuilder().clearAlertMutes();
+      cluster
+          .addAlertMutesBuilder()
+          .setSubject(subject)
+          .setUntil(Times.timestamp(world.now().plusSeconds(5)));
+      world.change(ChangeSets.update(cluster.build()));
+      assertThat(problems().stream().filter(Problem::hasMutedUntil).map(Problem::getName))
+          .isEqualTo(names);
+      world.elapse(ofSeconds(5));
+      assertThat(problems()).noneMatch(Problem::hasMutedUntil);
+    });
   }
 
   @Test

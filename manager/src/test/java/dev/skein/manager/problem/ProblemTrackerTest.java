@@ -150,12 +150,11 @@ final class ProblemTrackerTest {
 
   private static List<Problem> many(int count) {
     return IntStream.range(0, count)
-        .mapToObj(
-            n ->
-                Problems.failing(
-                        ProblemType.PROBLEM_TYPE_NODE_DOWN, "node", "n" + n, "x".repeat(900), "")
-                    .setSince(Times.timestamp(Instant.EPOCH))
-                    .build())
+        .mapToObj(n ->
+            Problems.failing(
+                    ProblemType.PROBLEM_TYPE_NODE_DOWN, "node", "n" + n, "x".repeat(900), "")
+                .setSince(Times.timestamp(Instant.EPOCH))
+                .build())
         .toList();
   }
 }

@@ -42,25 +42,23 @@ class EventLogTest {
   void aNodesChangesAreToldInDockersWords() {
     assertThat(events(ChangeSets.create(worker("n1", "alpha"))))
         .singleElement()
-        .satisfies(
-            event -> {
-              assertThat(event.getType()).isEqualTo("node");
-              assertThat(event.getAction()).isEqualTo("create");
-              assertThat(event.getActorId()).isEqualTo("n1");
-              assertThat(event.getAttributesMap()).containsEntry("name", "alpha");
-              assertThat(event.getTime()).isEqualTo(Times.timestamp(NOW));
-              assertThat(event.getIndex()).isEqualTo(1);
-            });
+        .satisfies(event -> {
+          assertThat(event.getType()).isEqualTo("node");
+          assertThat(event.getAction()).isEqualTo("create");
+          assertThat(event.getActorId()).isEqualTo("n1");
+          assertThat(event.getAttributesMap()).containsEntry("name", "alpha");
+          assertThat(event.getTime()).isEqualTo(Times.timestamp(NOW));
+          assertThat(event.getIndex()).isEqualTo(1);
+        });
     var down = Objects.requireNonNull(store.state().node("n1")).toBuilder();
     down.getStatusBuilder().setState(NodeState.NODE_STATE_DOWN);
     assertThat(events(ChangeSets.update(down.build())))
         .singleElement()
-        .satisfies(
-            event ->
-                assertThat(event.getAttributesMap())
-                    .containsEntry("state.old", "ready")
-                    .containsEntry("state.new", "down")
-                    .doesNotContainKey("role.old"));
+        .satisfies(event ->
+            assertThat(event.getAttributesMap())
+                .containsEntry("state.old", "ready")
+                .containsEntry("state.new", "down")
+                .doesNotContainKey("role.old"));
     assertThat(events(ChangeSets.remove(Kinds.NODE, "n1")))
         .singleElement()
         .extracting(Event::getAction)
@@ -222,16 +220,15 @@ class EventLogTest {
     var cursor = log.from(store.state().index());
     var reader =
         Thread.ofVirtual()
-            .unstarted(
-                () -> {
-                  try {
-                    while (!log.isClosed()) {
-                      cursor.next(1, PATIENCE);
-                    }
-                  } catch (Rejection | InterruptedException unexpected) {
-                    throw new AssertionError(unexpected);
-                  }
-                });
+            .unstarted(() -> {
+              try {
+                while (!log.isClosed()) {
+                  cursor.next(1, PATIENCE);
+                }
+              } catch (Rejection | InterruptedException unexpected) {
+                throw new AssertionError(unexpected);
+              }
+            });
     reader.start();
     log.close();
     assertThat(reader.join(Duration.ofSeconds(60))).isTrue();

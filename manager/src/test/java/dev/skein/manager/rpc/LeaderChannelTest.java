@@ -221,11 +221,10 @@ final class LeaderChannelTest {
 
   @Test
   void aChangeThatNoLeaderGotWasNotMade() {
-    assertThatThrownBy(
-            () ->
-                client()
-                    .withDeadlineAfter(100, TimeUnit.MILLISECONDS)
-                    .removeNode(RemoveNodeRequest.getDefaultInstance()))
+    assertThatThrownBy(() ->
+            client()
+                .withDeadlineAfter(100, TimeUnit.MILLISECONDS)
+                .removeNode(RemoveNodeRequest.getDefaultInstance()))
         .hasMessageStartingWith("UNAVAILABLE: The swarm does not have a leader");
   }
 

@@ -46,18 +46,14 @@ final class ClusteredWorkloadTest extends StackWorld {
   private AtomicLong watchDisruptions() {
     var most = new AtomicLong();
     var ids = MEMBERS.stream().map(name -> service(name).getId()).toList();
-    world.afterEachPlan(
-        state -> {
-          var disrupted =
-              ids.stream()
-                  .map(
-                      id ->
-                          state.tasksOfService(id).stream().filter(TaskStates::wantsToRun).toList())
-                  .filter(
-                      its ->
-                          its.size() != 1 || !DisruptionBudget.isAvailable(its.getFirst(), state));
-          most.accumulateAndGet(disrupted.count(), Math::max);
-        });
+    world.afterEachPlan(state -> {
+      var disrupted =
+          ids.stream()
+              .map(id -> state.tasksOfService(id).stream().filter(TaskStates::wantsToRun).toList())
+              .filter(
+                  its -> its.size() != 1 || !DisruptionBudget.isAvailable(its.getFirst(), state));
+      most.accumulateAndGet(disrupted.count(), Math::max);
+    });
     return most;
   }
 
@@ -66,12 +62,11 @@ final class ClusteredWorkloadTest extends StackWorld {
   }
 
   private void pinAll(String node) {
-    MEMBERS.forEach(
-        name ->
-            spec(name)
-                .getTaskTemplateBuilder()
-                .getPlacementBuilder()
-                .addConstraints("node.id==" + node));
+    MEMBERS.forEach(name ->
+        spec(name)
+            .getTaskTemplateBuilder()
+            .getPlacementBuilder()
+            .addConstraints("node.id==" + node));
   }
 
   @Test

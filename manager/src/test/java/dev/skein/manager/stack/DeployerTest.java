@@ -240,17 +240,16 @@ class DeployerTest extends StackWorld {
           routes { host: '*.test.test' target_port: 80 }                                   | host:*.test.test
           """)
   void whatIsOfOthersNeedsTheShareThatTheRefusalNames(String text, String share) throws Throwable {
-    asAdmin(
-        () -> {
-          create(network("proxy", "", ""));
-          createByHand(
-              of(
-                  "blog_web",
-                  "routes { host: 'blog.test' target_port: 80 } routes { host: '*.blog.test'"
-                      + " target_port: 80 forward_auth { address: 'auth.test/check' } }"));
-          createByHand(of("shop_db_main", ""));
-          push('a', "tool:1");
-        });
+    asAdmin(() -> {
+      create(network("proxy", "", ""));
+      createByHand(
+          of(
+              "blog_web",
+              "routes { host: 'blog.test' target_port: 80 } routes { host: '*.blog.test'"
+                  + " target_port: 80 forward_auth { address: 'auth.test/check' } }"));
+      createByHand(of("shop_db_main", ""));
+      push('a', "tool:1");
+    });
     var spec = of("shop_web", text);
     assertThat(denied(() -> createByHand(spec)))
         .contains("skein user update alice --share-add " + share + "\"");
@@ -276,12 +275,11 @@ class DeployerTest extends StackWorld {
     create(secret("shop_key", "shop", "y"));
     denied(
         () -> createByHand(of("shop_web", mounting("blog_key").replace("blog_key", "shop_key"))));
-    denied(
-        () ->
-            createByHand(
-                of(
-                    "shop_web",
-                    "routes { host: 'a.test' target_port: 80 basic_auth_secret: 'blog_key' }")));
+    denied(() ->
+        createByHand(
+            of(
+                "shop_web",
+                "routes { host: 'a.test' target_port: 80 basic_auth_secret: 'blog_key' }")));
     notFound(() -> rotate("blog_key", "shop"));
     share("secret:blog_key");
     createByHand(of("shop_web", mounting("blog_key")));
@@ -355,28 +353,25 @@ class DeployerTest extends StackWorld {
     denied(() -> createByHand(of("shop_db_thief", mount)));
     denied(() -> createByHand(of("shop_db_thief", mount.replace("data", "{{`data`}}"))));
     var slots = mount.replace("shop_db_data", "{{.Service.Name}}_slot{{.Task.Slot}}");
-    asAdmin(
-        () ->
-            update(
-                UpdateServiceRequest.newBuilder().setRef("shop_db").setSpec(of("shop_db", slots))));
+    asAdmin(() ->
+        update(UpdateServiceRequest.newBuilder().setRef("shop_db").setSpec(of("shop_db", slots))));
     denied(() -> createByHand(of("shop_db_thief", mount.replace("data", "slot1"))));
     createByHand(of("shop_db_fair", mount.replace("data", "own{{.Task.Slot}}")));
   }
 
   @Test
   void namesInASharedNetworkMustNotBeThoseThatOthersAskFor() throws Throwable {
-    asAdmin(
-        () -> {
-          create(network("proxy", "", ""));
-          create(network("blog_net", "blog", ""));
-          createByHand(
-              of(
-                  "blog_web",
-                  "task_template { networks { target: 'proxy' } networks { target: 'blog_net' }"
-                      + " }"));
-          createByHand(
-              of("blog_db", "task_template { networks { target: 'blog_net' aliases: 'db' } }"));
-        });
+    asAdmin(() -> {
+      create(network("proxy", "", ""));
+      create(network("blog_net", "blog", ""));
+      createByHand(
+          of(
+              "blog_web",
+              "task_template { networks { target: 'proxy' } networks { target: 'blog_net' }"
+                  + " }"));
+      createByHand(
+          of("blog_db", "task_template { networks { target: 'blog_net' aliases: 'db' } }"));
+    });
     share("network:proxy");
     var joined = "task_template { networks { target: 'proxy' aliases: '%s' } }";
     for (var alias : List.of("DB", "blog_web", "blog_later", "api.example.com")) {
@@ -385,11 +380,10 @@ class DeployerTest extends StackWorld {
     }
     createByHand(of("shop_web", joined.formatted("web")));
     denied(() -> update("shop_web", spec -> spec.addAliases("db")));
-    denied(
-        () ->
-            update(
-                "shop_web",
-                spec -> spec.getTaskTemplateBuilder().getContainerSpecBuilder().setHostname("db")));
+    denied(() ->
+        update(
+            "shop_web",
+            spec -> spec.getTaskTemplateBuilder().getContainerSpecBuilder().setHostname("db")));
   }
 
   // ---- What an admin has added
@@ -398,12 +392,9 @@ class DeployerTest extends StackWorld {
   void aServiceWithPrivilegesCanOnlyBeScaledRestartedAndRemoved() throws Throwable {
     create(secret("shop_key", "shop", "x"));
     push('a', "shop-agent");
-    asAdmin(
-        () ->
-            createByHand(
-                of(
-                    "shop_agent",
-                    inContainer("image: 'shop-agent' " + BIND) + mounting("shop_key"))));
+    asAdmin(() ->
+        createByHand(
+            of("shop_agent", inContainer("image: 'shop-agent' " + BIND) + mounting("shop_key"))));
 
     update("shop_agent", spec -> spec.getModeBuilder().getReplicatedBuilder().setReplicas(2));
     update("shop_agent", spec -> spec.getTaskTemplateBuilder().setForceUpdate(1));
@@ -412,10 +403,9 @@ class DeployerTest extends StackWorld {
     denied(() -> update("shop_agent", spec -> spec.putLabels("path", "/")));
     denied(() -> rotate("shop_key", "shop"));
     denied(() -> push('b', "shop-agent"));
-    denied(
-        () ->
-            new DeployerRights(caller(), world.state(), world.state())
-                .requireUnprivileged(service("shop_agent"), ""));
+    denied(() ->
+        new DeployerRights(caller(), world.state(), world.state())
+            .requireUnprivileged(service("shop_agent"), ""));
     removeByHand("shop_agent");
     rotate("shop_key", "shop");
   }
@@ -484,19 +474,17 @@ class DeployerTest extends StackWorld {
 
   @Test
   void imagesBelongToTheStackThatTheyAreNamedAfter() throws Throwable {
-    asAdmin(
-        () ->
-            createByHand(
-                of(
-                    "shop-test_web",
-                    inContainer("image: 'shop-test-web@" + push('a', "shop-test-web") + "'"))));
+    asAdmin(() ->
+        createByHand(
+            of(
+                "shop-test_web",
+                inContainer("image: 'shop-test-web@" + push('a', "shop-test-web") + "'"))));
     for (var tag : List.of("redis:7", "shop", "shop/web", "ghcr.io/shop-web", "shop-test-web")) {
       denied(() -> push('b', tag));
     }
-    denied(
-        () ->
-            createByHand(
-                of("shop_web", inContainer("image: 'shop-web@sha256:" + "a".repeat(64) + "'"))));
+    denied(() ->
+        createByHand(
+            of("shop_web", inContainer("image: 'shop-web@sha256:" + "a".repeat(64) + "'"))));
 
     var older = push('b', "shop-web");
     push('c', "shop-web");
@@ -569,16 +557,13 @@ class DeployerTest extends StackWorld {
             + " } } }";
     asAdmin(() -> createByHand(of("shop_agent", inContainer(BIND) + port)));
 
-    denied(
-        () ->
-            update(
-                "shop_agent",
-                spec -> spec.getEndpointSpecBuilder().getPortsBuilder(0).clearOptions()));
-    denied(
-        () ->
-            update(
-                "shop_agent",
-                spec -> spec.getTaskTemplateBuilder().getRestartPolicyBuilder().setMaxAttempts(1)));
+    denied(() ->
+        update(
+            "shop_agent", spec -> spec.getEndpointSpecBuilder().getPortsBuilder(0).clearOptions()));
+    denied(() ->
+        update(
+            "shop_agent",
+            spec -> spec.getTaskTemplateBuilder().getRestartPolicyBuilder().setMaxAttempts(1)));
     // Docker's client writes the default out.
     update(
         "shop_agent",

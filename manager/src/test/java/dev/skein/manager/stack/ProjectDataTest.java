@@ -56,10 +56,9 @@ class ProjectDataTest extends StackWorld {
 
   private List<String> nodes(String... services) {
     return Stream.of(services)
-        .flatMap(
-            name ->
-                world.live(service(name).getId()).stream()
-                    .sorted(Comparator.comparingInt(Task::getSlot)))
+        .flatMap(name ->
+            world.live(service(name).getId()).stream()
+                .sorted(Comparator.comparingInt(Task::getSlot)))
         .map(Task::getNodeId)
         .toList();
   }

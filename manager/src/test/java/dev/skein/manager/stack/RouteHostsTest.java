@@ -175,10 +175,9 @@ class RouteHostsTest extends DeployerWorld {
     assertThat(create(sameHost).warnings()).noneMatch(it -> it.contains("cookie"));
     var created = create(routed("wiki_web", "wiki.corp.test:80,forward-auth=auth.corp.test/check"));
     assertThat(created.warnings())
-        .anyMatch(
-            it ->
-                it.contains(
-                    "domain corp.test also reaches the deployers of shop.corp.test (stack shop):"));
+        .anyMatch(it ->
+            it.contains(
+                "domain corp.test also reaches the deployers of shop.corp.test (stack shop):"));
     assertThat(created.losses()).isEmpty();
     assertThat(create(routed("shop_api", "api.corp.test:80")).warnings())
         .anyMatch(it -> it.contains("deployers of api.corp.test (stack shop):"));

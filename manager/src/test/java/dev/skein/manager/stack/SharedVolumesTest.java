@@ -189,12 +189,11 @@ class SharedVolumesTest extends StackWorld {
     switch (kind) {
       case "template" -> mounts.forEach(each -> each.setSource("data-{{.Service.Name}}"));
       case "server" ->
-          mounts.forEach(
-              each ->
-                  each.getVolumeOptionsBuilder()
-                      .getDriverConfigBuilder()
-                      .putOptions("type", "nfs")
-                      .putOptions("device", "nas:/data"));
+          mounts.forEach(each ->
+              each.getVolumeOptionsBuilder()
+                  .getDriverConfigBuilder()
+                  .putOptions("type", "nfs")
+                  .putOptions("device", "nas:/data"));
       case "roaming" -> spec("two").setVolumeRoaming(true);
       case "readers" -> mounts.forEach(each -> each.setReadOnly(true));
       case "replicas" -> replicas("two", 2);

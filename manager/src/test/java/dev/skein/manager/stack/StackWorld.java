@@ -72,11 +72,10 @@ abstract class StackWorld {
     return file.getContentBuilder().getServicesBuilderList().stream()
         .filter(each -> each.getSpec().getName().equals(name))
         .findFirst()
-        .orElseGet(
-            () ->
-                file.getContentBuilder()
-                    .addServicesBuilder()
-                    .setSpec(Specs.named(name).toBuilder().clearMode()));
+        .orElseGet(() ->
+            file.getContentBuilder()
+                .addServicesBuilder()
+                .setSpec(Specs.named(name).toBuilder().clearMode()));
   }
 
   ServiceSpec.Builder spec(String name) {

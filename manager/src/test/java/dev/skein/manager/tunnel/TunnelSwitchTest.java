@@ -182,10 +182,9 @@ class TunnelSwitchTest {
     assertThatThrownBy(() -> set(false, 65_536)).hasMessageContaining("between 1 and 65535");
     set(true, 51_820);
     TunnelRules.checkPorts(world.state(), publishing(Protocol.PROTOCOL_TCP, 51_820).build());
-    assertThatThrownBy(
-            () ->
-                TunnelRules.checkPorts(
-                    world.state(), publishing(Protocol.PROTOCOL_UDP, 51_820).build()))
+    assertThatThrownBy(() ->
+            TunnelRules.checkPorts(
+                world.state(), publishing(Protocol.PROTOCOL_UDP, 51_820).build()))
         .hasMessageContaining("in use by the encryption");
   }
 

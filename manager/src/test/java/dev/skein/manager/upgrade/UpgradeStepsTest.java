@@ -55,10 +55,9 @@ class UpgradeStepsTest {
           .setNodeId(name)
           .setState(UpgradeStepState.UPGRADE_STEP_STATE_WAITING);
     }
-    reachable.forEach(
-        name ->
-            world.node(
-                name, node -> node.setManagerStatus(ManagerStatus.newBuilder().setRaftId(name))));
+    reachable.forEach(name ->
+        world.node(
+            name, node -> node.setManagerStatus(ManagerStatus.newBuilder().setRaftId(name))));
     world.create(World.replicated("web", 4).setMaxUnavailable(1)).work();
     store(upgrade.build());
   }

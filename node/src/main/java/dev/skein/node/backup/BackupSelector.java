@@ -24,7 +24,7 @@ final class BackupSelector {
 
   /// @param all the newest first
   /// @param current this manager's state, if it is one. Then only the backup fits from which it was
-  ///     restored.
+  ///   restored.
   static State of(List<State> all, RestoreSource source, @Nullable ClusterState current)
       throws IOException {
     if (all.isEmpty()) {
@@ -73,14 +73,13 @@ final class BackupSelector {
     return new IOException(
         backups
             .limit(SHOWN_MAX)
-            .map(
-                each ->
-                    "snapshot %.8s of swarm %s (%s, %s)"
-                        .formatted(
-                            each.id(),
-                            each.swarm(),
-                            each.kind(),
-                            each.created().truncatedTo(ChronoUnit.SECONDS)))
+            .map(each ->
+                "snapshot %.8s of swarm %s (%s, %s)"
+                    .formatted(
+                        each.id(),
+                        each.swarm(),
+                        each.kind(),
+                        each.created().truncatedTo(ChronoUnit.SECONDS)))
             .collect(Collectors.joining("; ", reason + ": ", "")));
   }
 }

@@ -22,8 +22,8 @@ import org.slf4j.LoggerFactory;
 /// Renews this node's certificate on its own thread: at a random point between half and four fifths
 /// of its life, as SwarmKit does, or at once if it is invalid or the node's role changes.
 ///
-/// A manager whose certificate is invalid or about to expire issues one for itself
-/// ([SelfIssuer]). That certificate stays in memory until the leader issues the next.
+/// A manager whose certificate is invalid or about to expire issues one for itself ([SelfIssuer]).
+/// That certificate stays in memory until the leader issues the next.
 public final class CertificateRenewer implements AutoCloseable {
 
   private static final Logger LOG = LoggerFactory.getLogger(CertificateRenewer.class);

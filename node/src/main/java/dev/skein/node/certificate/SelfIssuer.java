@@ -26,7 +26,7 @@ import java.util.function.Supplier;
 /// could issue any certificate.
 ///
 /// @param replica the state applied by the manager on this node; empty if none runs, or if it has
-///     not heard from a leader since its start
+///   not heard from a leader since its start
 public record SelfIssuer(
     DaemonFiles files,
     Supplier<NodeRecord> record,

@@ -52,7 +52,7 @@ public record NodeIdentity(
   /// Reads an identity from its parts.
   ///
   /// @throws IllegalArgumentException if a part is unreadable or the first root did not sign the
-  ///     certificate
+  ///   certificate
   public static NodeIdentity parse(PrivateKey key, String certificate, String roots) {
     return new NodeIdentity(
         key, Pem.certificates(certificate).getFirst(), Pem.certificates(roots), null);

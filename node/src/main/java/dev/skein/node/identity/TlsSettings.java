@@ -49,8 +49,8 @@ final class TlsSettings {
     return NettySslContextServerCredentials.create(context(builder));
   }
 
-  /// Makes the handshake on a connected socket. Both ends must show a certificate: each
-  /// connection has a context of its own, which knows no session to resume.
+  /// Makes the handshake on a connected socket. Both ends must show a certificate: each connection
+  /// has a context of its own, which knows no session to resume.
   ///
   /// BoringSSL does all of the work. Java's sockets would make its cipher allocate native buffers
   /// for every record, hundreds of megabytes between two garbage collections.

@@ -20,8 +20,8 @@ final class TrustedSubject {
 
   /// The subject of `certificate`.
   ///
-  /// @throws CertificateException if no root signed it, it is not valid at `now`, or it
-  ///     belongs to another cluster
+  /// @throws CertificateException if no root signed it, it is not valid at `now`, or it belongs to
+  ///   another cluster
   static NodeSubject of(
       X509Certificate certificate, List<X509Certificate> roots, String clusterId, Instant now)
       throws CertificateException {

@@ -45,21 +45,20 @@ public record WorkerRegistries(Supplier<@Nullable RegistryConfig> config, Durati
       implements Repository {
     @Override
     public String digest(String tag) throws IOException {
-      return bounded(
-          () -> {
-            try {
-              var digest = client.digestOf(tag);
-              // The header is optional, and without it only the manifest tells.
-              return digest.matches("sha256:[0-9a-f]{64}")
-                  ? digest
-                  : client.manifest(tag, (bytes, _) -> "sha256:" + Sha256.hex(bytes));
-            } catch (RegistryException e) {
-              if (e.isNotFound()) {
-                return "";
-              }
-              throw e;
-            }
-          });
+      return bounded(() -> {
+        try {
+          var digest = client.digestOf(tag);
+          // The header is optional, and without it only the manifest tells.
+          return digest.matches("sha256:[0-9a-f]{64}")
+              ? digest
+              : client.manifest(tag, (bytes, _) -> "sha256:" + Sha256.hex(bytes));
+        } catch (RegistryException e) {
+          if (e.isNotFound()) {
+            return "";
+          }
+          throw e;
+        }
+      });
     }
 
     @Override

@@ -14,18 +14,16 @@ public final class ProcessMetrics {
     var process = ProcessHandle.current().info();
     process
         .startInstant()
-        .ifPresent(
-            at ->
-                metrics.gauge(
-                    "process_start_time_seconds", "When the daemon started.", at.getEpochSecond()));
+        .ifPresent(at ->
+            metrics.gauge(
+                "process_start_time_seconds", "When the daemon started.", at.getEpochSecond()));
     process
         .totalCpuDuration()
-        .ifPresent(
-            time ->
-                metrics.counter(
-                    "process_cpu_seconds_total",
-                    "CPU time used by the daemon.",
-                    time.toMillis() / 1e3));
+        .ifPresent(time ->
+            metrics.counter(
+                "process_cpu_seconds_total",
+                "CPU time used by the daemon.",
+                time.toMillis() / 1e3));
     var memory = MemoryUse.SELF;
     metrics.gauge(
         "process_resident_memory_bytes", "Resident memory of the daemon.", memory.residentBytes());

@@ -85,10 +85,9 @@ final class ClusterChecks {
     var found = ProblemFindings.of(state, problems);
     var troubled = found.stream().map(Finding::getCheck).collect(Collectors.toSet());
     // A failed backup also replaces the advice on its age.
-    findings.removeIf(
-        each ->
-            troubled.contains(each.getCheck())
-                && (each.getPassed() || each.getCheck().equals("backup")));
+    findings.removeIf(each ->
+        troubled.contains(each.getCheck())
+            && (each.getPassed() || each.getCheck().equals("backup")));
     findings.addAll(found);
     findings.sort(Comparator.comparing(Finding::getCheck));
     return findings;
@@ -117,12 +116,11 @@ final class ClusterChecks {
   private static List<Finding> encryption(ClusterState state) {
     var exposed =
         state.nodes().values().stream()
-            .flatMap(
-                node ->
-                    Stream.of(
-                        NodeStates.outerAddress(node),
-                        node.getStatus().getAddr(),
-                        node.getDescription().getDataPathAddr()))
+            .flatMap(node ->
+                Stream.of(
+                    NodeStates.outerAddress(node),
+                    node.getStatus().getAddr(),
+                    node.getDescription().getDataPathAddr()))
             .distinct()
             .filter(ClusterChecks::isPublic)
             .toList();

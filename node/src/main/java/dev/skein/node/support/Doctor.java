@@ -115,15 +115,14 @@ public final class Doctor implements NodeDiagnostics {
     var cluster = new ArrayList<Finding>();
     var nodes = new ArrayList<Finding>();
     replies(false)
-        .forEachOrdered(
-            reply -> {
-              nodes.addAll(reply.findings());
-              if (reply.node().equals(label)) {
-                reply.report().getFindingsList().stream()
-                    .filter(each -> each.getNode().equals(Findings.CLUSTER))
-                    .forEach(cluster::add);
-              }
-            });
+        .forEachOrdered(reply -> {
+          nodes.addAll(reply.findings());
+          if (reply.node().equals(label)) {
+            reply.report().getFindingsList().stream()
+                .filter(each -> each.getNode().equals(Findings.CLUSTER))
+                .forEach(cluster::add);
+          }
+        });
     var state = node.replica();
     if (state != null) {
       cluster.addAll(ClusterChecks.of(state, problems(state), clock.instant()));

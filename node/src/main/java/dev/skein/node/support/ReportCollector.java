@@ -52,12 +52,11 @@ final class ReportCollector {
                     TreeMap::new,
                     Collectors.toList()));
     var questions = Stream.<Supplier<SanitizedReport>>builder();
-    byLabel.forEach(
-        (label, nodes) -> {
-          var shared = nodes.size() > 1 || label.equals(taken);
-          nodes.forEach(
-              node -> questions.add(() -> ask(node, shared ? label + "@" + node.getId() : label)));
-        });
+    byLabel.forEach((label, nodes) -> {
+      var shared = nodes.size() > 1 || label.equals(taken);
+      nodes.forEach(
+          node -> questions.add(() -> ask(node, shared ? label + "@" + node.getId() : label)));
+    });
     return questions.build();
   }
 

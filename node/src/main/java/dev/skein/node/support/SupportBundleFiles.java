@@ -121,16 +121,15 @@ final class SupportBundleFiles {
     if (worker != null) {
       worker
           .tasks()
-          .forEach(
-              (id, task) ->
-                  text.append(
-                      "%s\t%s\t%s\t%s\t%s\n"
-                          .formatted(
-                              id,
-                              task.assignment().getServiceName(),
-                              task.desired(),
-                              task.status().getState(),
-                              task.operation())));
+          .forEach((id, task) ->
+              text.append(
+                  "%s\t%s\t%s\t%s\t%s\n"
+                      .formatted(
+                          id,
+                          task.assignment().getServiceName(),
+                          task.desired(),
+                          task.status().getState(),
+                          task.operation())));
     }
     return text.toString();
   }

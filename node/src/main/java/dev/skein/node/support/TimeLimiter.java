@@ -41,14 +41,13 @@ final class TimeLimiter<T> {
 
   private Future<T> start(String name, Callable<T> work) {
     var task =
-        new FutureTask<>(
-            () -> {
-              try {
-                return work.call();
-              } finally {
-                running.remove(name);
-              }
-            });
+        new FutureTask<>(() -> {
+          try {
+            return work.call();
+          } finally {
+            running.remove(name);
+          }
+        });
     // A virtual thread in a hanging system call would take a carrier from the whole daemon.
     Thread.ofPlatform().daemon().name("doctor " + name).start(task);
     return task;

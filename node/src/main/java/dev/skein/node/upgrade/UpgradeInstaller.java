@@ -65,17 +65,16 @@ public final class UpgradeInstaller {
   /// Acts and reports on a virtual thread. Ignores an order while it works: the leader repeats it.
   public void follow(UpgradeOrder order, Channel leader) {
     if (busy.compareAndSet(false, true)) {
-      Thread.startVirtualThread(
-          () -> {
-            try {
-              var report = answer(order, leader).setId(order.getId()).setRunning(version).build();
-              var _ = call(leader).report(report);
-            } catch (StatusException | InterruptedException e) {
-              LOG.debug("the leader got no report", e);
-            } finally {
-              busy.set(false);
-            }
-          });
+      Thread.startVirtualThread(() -> {
+        try {
+          var report = answer(order, leader).setId(order.getId()).setRunning(version).build();
+          var _ = call(leader).report(report);
+        } catch (StatusException | InterruptedException e) {
+          LOG.debug("the leader got no report", e);
+        } finally {
+          busy.set(false);
+        }
+      });
     }
   }
 

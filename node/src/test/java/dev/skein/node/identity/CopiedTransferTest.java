@@ -88,11 +88,10 @@ class CopiedTransferTest {
     first
         .transfers()
         .copier()
-        .useRegistries(
-            (_, sink) -> {
-              sink.store(List.of(top, layer), registry);
-              return List.of(top, layer);
-            });
+        .useRegistries((_, sink) -> {
+          sink.store(List.of(top, layer), registry);
+          return List.of(top, layer);
+        });
     var copy =
         RegistryCopy.newBuilder()
             .setId(id)

@@ -101,15 +101,14 @@ final class FalseManagerTest {
     var address = serve(impostor.identity);
     var token = JoinToken.create(AUTHORITY.root.getDigest(), new SecureRandom());
 
-    assertThatThrownBy(
-            () ->
-                CertificateEnrolment.join(
-                    address,
-                    token,
-                    CertificateRequest.newKeyPair(),
-                    IssueCertificateRequest.getDefaultInstance(),
-                    () -> NOW,
-                    Grpc::newChannelBuilder))
+    assertThatThrownBy(() ->
+            CertificateEnrolment.join(
+                address,
+                token,
+                CertificateRequest.newKeyPair(),
+                IssueCertificateRequest.getDefaultInstance(),
+                () -> NOW,
+                Grpc::newChannelBuilder))
         .hasMessageContaining("UNAVAILABLE");
     assertThat(heard).containsExactly("root certificate?");
   }

@@ -186,10 +186,9 @@ class FormerMemberTest {
     leads.set(false);
     var manager = channel(authority.manager("m4"));
     assertThat(Echo.call(channel(authority.worker("w9")))).startsWith("w9");
-    assertThatThrownBy(
-            () ->
-                MembershipGrpc.newBlockingV2Stub(manager)
-                    .joinRaft(JoinRaftRequest.getDefaultInstance()))
+    assertThatThrownBy(() ->
+            MembershipGrpc.newBlockingV2Stub(manager)
+                .joinRaft(JoinRaftRequest.getDefaultInstance()))
         .hasMessageContaining(ADMITTED);
     assertAuditRead(manager, "try again");
 

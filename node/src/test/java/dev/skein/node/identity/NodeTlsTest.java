@@ -176,10 +176,8 @@ class NodeTlsTest {
     var tls = new NodeTls(authority.worker("w1"), () -> NOW);
     now = NOW.plus(TestAuthority.EXPIRY).plusSeconds(1);
 
-    assertThatThrownBy(
-            () ->
-                CertificateEnrolment.renew(
-                    channelTo(server, tls.channelCredentials()), tls.identity()))
+    assertThatThrownBy(() ->
+            CertificateEnrolment.renew(channelTo(server, tls.channelCredentials()), tls.identity()))
         .hasMessageContaining("w1 asks, valid until " + NOW.plus(TestAuthority.EXPIRY));
   }
 
@@ -281,15 +279,14 @@ class NodeTlsTest {
   void aJoinerRefusesAManagerOfAnotherSwarmBeforeItTellsTheSecret() {
     var token = JoinToken.create(new TestAuthority("c2", NOW).root.getDigest(), new SecureRandom());
 
-    assertThatThrownBy(
-            () ->
-                CertificateEnrolment.join(
-                    "127.0.0.1:" + server.getPort(),
-                    token,
-                    CertificateRequest.newKeyPair(),
-                    IssueCertificateRequest.getDefaultInstance(),
-                    this::now,
-                    Grpc::newChannelBuilder))
+    assertThatThrownBy(() ->
+            CertificateEnrolment.join(
+                "127.0.0.1:" + server.getPort(),
+                token,
+                CertificateRequest.newKeyPair(),
+                IssueCertificateRequest.getDefaultInstance(),
+                this::now,
+                Grpc::newChannelBuilder))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining("remote CA does not match fingerprint");
   }

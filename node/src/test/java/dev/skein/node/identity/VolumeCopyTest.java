@@ -424,9 +424,8 @@ final class VolumeCopyTest {
             staging,
             told -> {
               if (told.getBytesDone() > 0 && !swapped.getAndSet(true)) {
-                assertThatCode(
-                        () ->
-                            change("os.rename('d', 'e'); os.symlink('%s', 'd')".formatted(outside)))
+                assertThatCode(() ->
+                        change("os.rename('d', 'e'); os.symlink('%s', 'd')".formatted(outside)))
                     .doesNotThrowAnyException();
               }
               assertThat(told.getActivity().endsWith("disk") && copyHasFileOf("outside".length()))
@@ -460,19 +459,18 @@ final class VolumeCopyTest {
           }
         };
     var passes =
-        new FutureTask<>(
-            () -> {
-              for (var i = 0; i < 6; i++) {
-                try {
-                  new RsyncCopier(target.transfers(), target.directory())
-                      .pull(order.build(), staging, check);
-                } catch (IOException _) {
-                  // Rsync has met the link where it had seen the directory.
-                  assertThat(copyHasFileOf(marker)).isFalse();
-                }
-              }
-              return leaked.get();
-            });
+        new FutureTask<>(() -> {
+          for (var i = 0; i < 6; i++) {
+            try {
+              new RsyncCopier(target.transfers(), target.directory())
+                  .pull(order.build(), staging, check);
+            } catch (IOException _) {
+              // Rsync has met the link where it had seen the directory.
+              assertThat(copyHasFileOf(marker)).isFalse();
+            }
+          }
+          return leaked.get();
+        });
     Thread.ofPlatform().start(passes);
     var exchange = 2;
     while (!passes.isDone()) {

@@ -13,10 +13,9 @@ class FailFastTest {
     var thread =
         Thread.ofVirtual()
             .uncaughtExceptionHandler(new FailFast(() -> stopping, () -> dead.set(true)))
-            .start(
-                () -> {
-                  throw cause;
-                });
+            .start(() -> {
+              throw cause;
+            });
     thread.join();
   }
 

@@ -56,14 +56,13 @@ final class FirstChangeTest {
     node.getSpecBuilder().setName("x".repeat(32 << 20));
     var huge = ChangeSets.of(NOW, ChangeSets.create(node.build()));
 
-    assertThatThrownBy(
-            () ->
-                FirstChange.commit(
-                    store,
-                    _ -> {
-                      attempts.incrementAndGet();
-                      return Optional.of(huge);
-                    }))
+    assertThatThrownBy(() ->
+            FirstChange.commit(
+                store,
+                _ -> {
+                  attempts.incrementAndGet();
+                  return Optional.of(huge);
+                }))
         .hasCauseInstanceOf(StoreException.TooLargeException.class);
     assertThat(attempts).hasValue(1);
   }

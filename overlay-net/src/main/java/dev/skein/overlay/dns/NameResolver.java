@@ -59,9 +59,8 @@ final class NameResolver {
   /// @param asker the id of the task that asks
   static Optional<List<Record>> answer(List<Overlay> networks, String asker, Record question) {
     return Stream.of(false, true)
-        .flatMap(
-            containers ->
-                networks.stream().map(each -> new NameResolver(each, asker, question, containers)))
+        .flatMap(containers ->
+            networks.stream().map(each -> new NameResolver(each, asker, question, containers)))
         .flatMap(names -> names.lookUp().stream())
         .findFirst()
         .map(records -> records.stream().distinct().toList());
@@ -154,11 +153,8 @@ final class NameResolver {
   private Optional<List<Record>> reverse() {
     return overlay.endpoints().stream()
         .filter(this::counts)
-        .filter(
-            each ->
-                parsed(each.getAddressesList())
-                    .map(ReverseMap::fromAddress)
-                    .anyMatch(owner::equals))
+        .filter(each ->
+            parsed(each.getAddressesList()).map(ReverseMap::fromAddress).anyMatch(owner::equals))
         .flatMap(this::fullName)
         .findFirst()
         .map(name -> List.of(new PTRRecord(owner, DClass.IN, TTL_SECONDS, name)));
@@ -177,11 +173,10 @@ final class NameResolver {
 
   private List<Record> records(Stream<InetAddress> addresses) {
     return addresses
-        .<Record>map(
-            address ->
-                address instanceof Inet4Address
-                    ? new ARecord(owner, DClass.IN, TTL_SECONDS, address)
-                    : new AAAARecord(owner, DClass.IN, TTL_SECONDS, address))
+        .<Record>map(address ->
+            address instanceof Inet4Address
+                ? new ARecord(owner, DClass.IN, TTL_SECONDS, address)
+                : new AAAARecord(owner, DClass.IN, TTL_SECONDS, address))
         .filter(record -> type == Type.ANY || record.getType() == type)
         .toList();
   }

@@ -121,16 +121,15 @@ public final class NameServer implements AutoCloseable {
     if (!room.tryAcquire()) {
       return false;
     }
-    Thread.startVirtualThread(
-        () -> {
-          try {
-            step.run();
-          } catch (IOException e) {
-            LOG.debug("dns: {}", e.toString());
-          } finally {
-            room.release();
-          }
-        });
+    Thread.startVirtualThread(() -> {
+      try {
+        step.run();
+      } catch (IOException e) {
+        LOG.debug("dns: {}", e.toString());
+      } finally {
+        room.release();
+      }
+    });
     return true;
   }
 

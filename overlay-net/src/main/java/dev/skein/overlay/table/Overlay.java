@@ -92,11 +92,10 @@ public final class Overlay {
   Overlay avoiding(List<Set<String>> nodeIds) {
     var avoiding = new Overlay(network, services, endpoints);
     for (var group : nodeIds) {
-      avoiding.readyByService.replaceAll(
-          (_, all) -> {
-            var rest = all.stream().filter(each -> !group.contains(each.getNodeId())).toList();
-            return rest.isEmpty() ? all : rest;
-          });
+      avoiding.readyByService.replaceAll((_, all) -> {
+        var rest = all.stream().filter(each -> !group.contains(each.getNodeId())).toList();
+        return rest.isEmpty() ? all : rest;
+      });
     }
     return avoiding.readyByService.equals(readyByService) ? this : avoiding;
   }

@@ -130,18 +130,17 @@ record TunnelLink(Namespace host, String name) {
   /// Changes only the peers that differ, so all others keep their sessions.
   void connect(State state, Map<String, Peer> wanted) throws IOException {
     var words = new ArrayList<String>();
-    wanted.forEach(
-        (key, peer) -> {
-          var session = state.sessions.get(key);
-          if (session == null || !session.peer.equals(peer)) {
-            var addresses = peer.addresses.stream().map(InetAddress::getHostAddress).toList();
-            words.addAll(List.of("peer", key, "allowed-ips", String.join(",", addresses)));
-            words.addAll(List.of("persistent-keepalive", "" + peer.keepalive));
-            if (!peer.endpoint.isEmpty() && (session == null || !session.greeted)) {
-              words.addAll(List.of("endpoint", peer.endpoint));
-            }
-          }
-        });
+    wanted.forEach((key, peer) -> {
+      var session = state.sessions.get(key);
+      if (session == null || !session.peer.equals(peer)) {
+        var addresses = peer.addresses.stream().map(InetAddress::getHostAddress).toList();
+        words.addAll(List.of("peer", key, "allowed-ips", String.join(",", addresses)));
+        words.addAll(List.of("persistent-keepalive", "" + peer.keepalive));
+        if (!peer.endpoint.isEmpty() && (session == null || !session.greeted)) {
+          words.addAll(List.of("endpoint", peer.endpoint));
+        }
+      }
+    });
     state.sessions.keySet().stream()
         .filter(key -> !wanted.containsKey(key))
         .forEach(key -> words.addAll(List.of("peer", key, "remove")));

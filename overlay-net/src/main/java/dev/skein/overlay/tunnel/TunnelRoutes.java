@@ -120,13 +120,12 @@ final class TunnelRoutes {
       throws IOException {
     var script = new StringBuilder();
     var protocol = kind.equals("rule") ? LASTING : OURS;
-    wanted.forEach(
-        (name, rest) -> {
-          unwantedSince.remove(family + name);
-          if (!found.remove(name)) {
-            script.append("%s add %s %s%s\n".formatted(kind, name, rest, protocol));
-          }
-        });
+    wanted.forEach((name, rest) -> {
+      unwantedSince.remove(family + name);
+      if (!found.remove(name)) {
+        script.append("%s add %s %s%s\n".formatted(kind, name, rest, protocol));
+      }
+    });
     for (var name : found) {
       if (nowNanos - unwantedSince.computeIfAbsent(family + name, _ -> nowNanos)
           >= LINGER.toNanos()) {
@@ -168,16 +167,15 @@ final class TunnelRoutes {
         commands.add(route.formatted(all, from.getHostAddress(), PROBING));
       }
     }
-    mtus.forEach(
-        (to, mtu) -> {
-          var present = found.remove(to);
-          var from = source(own, to);
-          if (from.isPresent() && (present == null || (mtu > 0 && !mtu.equals(present)))) {
-            var words = route.formatted(to.getHostAddress(), from.get().getHostAddress(), INSIDE);
-            // Without the lock, the kernel would apply the MTU to WireGuard's own route too.
-            commands.add(words + " mtu lock " + Math.abs(mtu));
-          }
-        });
+    mtus.forEach((to, mtu) -> {
+      var present = found.remove(to);
+      var from = source(own, to);
+      if (from.isPresent() && (present == null || (mtu > 0 && !mtu.equals(present)))) {
+        var words = route.formatted(to.getHostAddress(), from.get().getHostAddress(), INSIDE);
+        // Without the lock, the kernel would apply the MTU to WireGuard's own route too.
+        commands.add(words + " mtu lock " + Math.abs(mtu));
+      }
+    });
     for (var to : found.keySet()) {
       commands.add("route delete %s dev %s table %d".formatted(to.getHostAddress(), link, INSIDE));
     }

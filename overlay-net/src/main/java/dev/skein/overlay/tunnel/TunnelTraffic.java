@@ -239,10 +239,9 @@ record TunnelTraffic(
   /// Peers accept only this node's addresses, and masquerading might choose another.
   private List<String> sources() {
     return own.stream()
-        .map(
-            address ->
-                "iifname %s oifname %s snat %s to %s"
-                    .formatted(TASKS, link, family(address), address.getHostAddress()))
+        .map(address ->
+            "iifname %s oifname %s snat %s to %s"
+                .formatted(TASKS, link, family(address), address.getHostAddress()))
         .toList();
   }
 

@@ -128,13 +128,12 @@ final class DepartedTasks {
     var before = pending.size();
     known
         .networks()
-        .forEach(
-            (id, was) -> {
-              var is = table.networks().get(id);
-              if (is != null && !is.equals(was)) {
-                noteDepartures(id, was, is, now);
-              }
-            });
+        .forEach((id, was) -> {
+          var is = table.networks().get(id);
+          if (is != null && !is.equals(was)) {
+            noteDepartures(id, was, is, now);
+          }
+        });
     isStale = isStale && table.equals(known);
     known = table;
     if (pending.size() > before) {
@@ -231,11 +230,10 @@ final class DepartedTasks {
   private static boolean couldReach(NetworkSandbox sandbox, Departure departure) {
     return sandbox.record().getLinksList().stream()
         .filter(link -> link.getNetwork().getId().equals(departure.networkId))
-        .anyMatch(
-            link ->
-                link.getAddressesList().stream()
-                    .map(Networks::bare)
-                    .noneMatch(departure.address::equals));
+        .anyMatch(link ->
+            link.getAddressesList().stream()
+                .map(Networks::bare)
+                .noneMatch(departure.address::equals));
   }
 
   /// A client of a published port may have an address of the network, and is left out.
@@ -267,11 +265,10 @@ final class DepartedTasks {
       // Nothing would respond to a tickle yet.
       return !open.isEmpty() && now - departure.since < SUCCESSOR_WAIT_MAX.toNanos();
     } else {
-      open.forEach(
-          (sandbox, connections) ->
-              errors.attempt(
-                  ConnectionResets.PART,
-                  () -> TaskConnection.tickle(sandbox.namespace(), connections)));
+      open.forEach((sandbox, connections) ->
+          errors.attempt(
+              ConnectionResets.PART,
+              () -> TaskConnection.tickle(sandbox.namespace(), connections)));
       departure.dueAt = now + (PAUSE.toNanos() << departure.tickles++);
     }
     return !open.isEmpty() && departure.tickles < TICKLES_MAX;

@@ -41,18 +41,15 @@ final class DirectReturn {
 
     var chains = new HashMap<String, Chain<?>>();
     var served = new HashMap<InetAddress, String>();
-    vips.forEach(
-        (vip, all) -> {
-          // A packet that is about to leave can't return to its own task.
-          var targets =
-              all.stream()
-                  .filter(each -> !each.equals(own.get(vip)) && fitsMark(vip, each))
-                  .toList();
-          if (!targets.isEmpty()) {
-            served.put(vip, "direct_" + TaskNftRules.chain(vip));
-            chains.put(served.get(vip), new Chain<>(null, targets, DirectReturn::choose));
-          }
-        });
+    vips.forEach((vip, all) -> {
+      // A packet that is about to leave can't return to its own task.
+      var targets =
+          all.stream().filter(each -> !each.equals(own.get(vip)) && fitsMark(vip, each)).toList();
+      if (!targets.isEmpty()) {
+        served.put(vip, "direct_" + TaskNftRules.chain(vip));
+        chains.put(served.get(vip), new Chain<>(null, targets, DirectReturn::choose));
+      }
+    });
     chains.put(CHAIN, new Chain<>(null, served, DirectReturn::dispatch));
     // The task's own masquerading, at 100, must see the packet as conntrack knows it.
     chains.put(

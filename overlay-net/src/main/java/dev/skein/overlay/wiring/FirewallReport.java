@@ -39,11 +39,10 @@ final class FirewallReport {
         .flatMap(rule -> rule.conditions().stream())
         .filter(FilterCondition::isAboutPort)
         .flatMap(condition -> condition.values().stream())
-        .forEach(
-            ports -> {
-              borders.add(Math.max(1, FilterCondition.first(ports)));
-              borders.add(FilterCondition.last(ports) + 1);
-            });
+        .forEach(ports -> {
+          borders.add(Math.max(1, FilterCondition.first(ports)));
+          borders.add(FilterCondition.last(ports) + 1);
+        });
   }
 
   /// @param firewall the input and forward chains

@@ -30,9 +30,8 @@ record ForwardingEntries(Set<String> neighbours, Set<String> fdb) {
     for (var endpoint : overlay.endpoints()) {
       var peer =
           NumericAddress.parse(endpoint.getNodeAddr())
-              .filter(
-                  address ->
-                      IpArguments.family(address).equals(IpArguments.family(node.dataAddress())));
+              .filter(address ->
+                  IpArguments.family(address).equals(IpArguments.family(node.dataAddress())));
       if (peer.isPresent() && !endpoint.getNodeId().equals(node.nodeId())) {
         var mac = Networks.mac(endpoint.getAddresses(0));
         var vni = Underlay.vni(overlay.network(), peer.get());

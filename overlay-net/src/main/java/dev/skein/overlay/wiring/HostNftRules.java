@@ -65,10 +65,9 @@ final class HostNftRules {
     var confined =
         sandboxes.stream()
             .flatMap(sandbox -> sandbox.getPortsList().stream())
-            .filter(
-                port ->
-                    !port.getHostAddr().isEmpty()
-                        && port.getPublishMode() != PublishMode.PUBLISH_MODE_HOST)
+            .filter(port ->
+                !port.getHostAddr().isEmpty()
+                    && port.getPublishMode() != PublishMode.PUBLISH_MODE_HOST)
             .map(port -> NftRule.number(port.getProtocol()) + " . " + port.getPublishedPort())
             .sorted()
             .toList();

@@ -46,20 +46,18 @@ public record KernelSupport(
             .or(() -> program("nft", "nftables"))
             .or(() -> program("nsenter", "util-linux"))
             .or(() -> link("veth", ""))
-            .or(
-                () ->
-                    refusal(
-                        "the rules for tasks",
-                        RULES + StaticNftTable.script("inet trial_host", HostNftRules.sample())));
+            .or(() ->
+                refusal(
+                    "the rules for tasks",
+                    RULES + StaticNftTable.script("inet trial_host", HostNftRules.sample())));
     var overlay =
         namespaces.or(() -> link("bridge", "")).or(() -> link("vxlan", "id 1 dstport 4789"));
     var tools =
         overlay
-            .or(
-                () ->
-                    unless(
-                        !node.dataAddress().equals(InetAddress.ofLiteral("::1")),
-                        "WireGuard can't use ::1: advertise another address"))
+            .or(() ->
+                unless(
+                    !node.dataAddress().equals(InetAddress.ofLiteral("::1")),
+                    "WireGuard can't use ::1: advertise another address"))
             .or(() -> program("wg", "wireguard-tools"));
     var chosen = tools.isPresent() ? wireGuard : wireGuardProgram(wireGuard);
     if (tools.isPresent() || chosen.isEmpty()) {
@@ -68,9 +66,8 @@ public record KernelSupport(
     var encryption =
         program(chosen, WIREGUARD_GO)
             .or(() -> unless(Files.exists(Path.of("/dev/net/tun")), chosen + " needs /dev/net/tun"))
-            .map(
-                reason ->
-                    wireGuard.isEmpty() ? "the kernel has no WireGuard, and " + reason : reason);
+            .map(reason ->
+                wireGuard.isEmpty() ? "the kernel has no WireGuard, and " + reason : reason);
     return new KernelSupport(namespaces, overlay, encryption, chosen);
   }
 

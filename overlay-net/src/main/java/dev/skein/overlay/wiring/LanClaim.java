@@ -73,10 +73,9 @@ record LanClaim(NetworkSandbox task, Link link) {
     return tasks.stream()
         .filter(other -> LanLinks.of(other.record()).stream().anyMatch(this::isTwin))
         .findAny()
-        .map(
-            other ->
-                "task %s has the MAC address %s: give one of them another with the network's mac-address="
-                    .formatted(other.id(), link.getMacAddress()));
+        .map(other ->
+            "task %s has the MAC address %s: give one of them another with the network's mac-address="
+                .formatted(other.id(), link.getMacAddress()));
   }
 
   private boolean isTwin(Link other) {

@@ -100,13 +100,12 @@ final class LanParents {
         .sorted(Comparator.comparing((HostLink link) -> link.is("veth")))
         .limit(Lans.INTERFACES_MAX)
         .sorted(Comparator.comparing(HostLink::name))
-        .map(
-            link ->
-                NodeInterface.newBuilder()
-                    .setName(link.name())
-                    .setBridge(link.is("bridge"))
-                    .setNoCarrier(!hasCarrier(link, all))
-                    .build())
+        .map(link ->
+            NodeInterface.newBuilder()
+                .setName(link.name())
+                .setBridge(link.is("bridge"))
+                .setNoCarrier(!hasCarrier(link, all))
+                .build())
         .toList();
   }
 

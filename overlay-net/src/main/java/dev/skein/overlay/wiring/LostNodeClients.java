@@ -146,10 +146,8 @@ final class LostNodeClients {
   private static boolean isAddressAlive(NetworkTable table, NetworkPeer absent) {
     return table.peers().values().stream()
         .filter(peer -> !peer.getUnreachable())
-        .anyMatch(
-            peer ->
-                peer.getNodeId().equals(absent.getNodeId())
-                    || peer.getAddr().equals(absent.getAddr()));
+        .anyMatch(peer ->
+            peer.getNodeId().equals(absent.getNodeId()) || peer.getAddr().equals(absent.getAddr()));
   }
 
   private void tickle(NetworkPeer peer, Collection<NetworkSandbox> sandboxes) throws IOException {

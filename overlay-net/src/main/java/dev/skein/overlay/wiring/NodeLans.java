@@ -30,8 +30,8 @@ final class NodeLans {
     return LanLinks.of(one).stream().filter(link -> !other.getLinksList().contains(link)).toList();
   }
 
-  /// Makes new links to LANs, and waits until the task may use them. A failure leaves none.
-  /// Call [#endClaim] when a record has the links, or after a failure. Thread-safe.
+  /// Makes new links to LANs, and waits until the task may use them. A failure leaves none. Call
+  /// [#endClaim] when a record has the links, or after a failure. Thread-safe.
   void claim(NetworkSandbox sandbox, List<Link> links) throws IOException {
     claimed.addAll(links);
     for (var link : links) {

@@ -123,17 +123,16 @@ public final class NodeNetworkFabric {
     var joining = NodeLans.onlyOf(wanted, sandbox.record());
     try {
       lans.claim(sandbox, joining);
-      wiring.run(
-          () -> {
-            // Whoever follows the table must find no record of cards without their tap devices.
-            synchronized (sandbox) {
-              save(sandbox, wanted);
-              if (known.isEmpty() && sandbox.record().getGuest().getCardsCount() > 0) {
-                sandbox.guard(false);
-                GuestLinks.plug(sandbox);
-              }
-            }
-          });
+      wiring.run(() -> {
+        // Whoever follows the table must find no record of cards without their tap devices.
+        synchronized (sandbox) {
+          save(sandbox, wanted);
+          if (known.isEmpty() && sandbox.record().getGuest().getCardsCount() > 0) {
+            sandbox.guard(false);
+            GuestLinks.plug(sandbox);
+          }
+        }
+      });
     } finally {
       lans.endClaim(joining);
     }
@@ -188,20 +187,19 @@ public final class NodeNetworkFabric {
 
   /// Gives a task's namespace another id, and a record without links. Thread-safe.
   void rename(NetworkSandbox task, String id, SandboxRecord record) throws IOException {
-    wiring.run(
-        () -> {
-          sandboxes.requireAttached(task);
-          task.lans().unplug(LanLinks.of(task.record()));
-          var renamed = new NetworkSandbox(node, id);
-          renamed.save(record);
-          task.namespace().alias(renamed.namespace().file());
-          sandboxes.add(renamed);
-          sandboxes.forget(task);
-          task.stopServing();
-          task.deleteFiles();
-          problems.forget(part(task) + ",");
-          bridges.prune(sandboxes.values(), table.get());
-        });
+    wiring.run(() -> {
+      sandboxes.requireAttached(task);
+      task.lans().unplug(LanLinks.of(task.record()));
+      var renamed = new NetworkSandbox(node, id);
+      renamed.save(record);
+      task.namespace().alias(renamed.namespace().file());
+      sandboxes.add(renamed);
+      sandboxes.forget(task);
+      task.stopServing();
+      task.deleteFiles();
+      problems.forget(part(task) + ",");
+      bridges.prune(sandboxes.values(), table.get());
+    });
   }
 
   /// Makes a guest's latest relay, if it has one. Thread-safe for different tasks.
@@ -216,17 +214,16 @@ public final class NodeNetworkFabric {
 
   /// Removes a guest's relay to its previous node.
   void unplugPrevious(NetworkSandbox sandbox) throws IOException {
-    wiring.run(
-        () -> {
-          sandboxes.requireAttached(sandbox);
-          var links =
-              sandbox.namespace().links().stream()
-                  .filter(name -> name.startsWith(MigrationTunnel.PREVIOUS));
-          NetworkSandbox.deleteLinks(sandbox.namespace(), links.toList());
-          var record = sandbox.record().toBuilder();
-          record.getGuestBuilder().clearPrevious();
-          sandbox.save(record.build());
-        });
+    wiring.run(() -> {
+      sandboxes.requireAttached(sandbox);
+      var links =
+          sandbox.namespace().links().stream()
+              .filter(name -> name.startsWith(MigrationTunnel.PREVIOUS));
+      NetworkSandbox.deleteLinks(sandbox.namespace(), links.toList());
+      var record = sandbox.record().toBuilder();
+      record.getGuestBuilder().clearPrevious();
+      sandbox.save(record.build());
+    });
   }
 
   private void plug(NetworkSandbox sandbox, boolean hadLinks) throws IOException {
@@ -272,19 +269,18 @@ public final class NodeNetworkFabric {
   ///
   /// @param check whether to compare the links with the kernel's
   private List<NetworkSandbox> rewire(boolean check) {
-    return wiring.call(
-        () -> {
-          if (check) {
-            problems.attempt("switch", bridges::check);
-            uplinks.forget();
-          }
-          followLinks(check);
-          var all = List.copyOf(sandboxes.values());
-          if (check && !all.isEmpty()) {
-            problems.attempt("uplinks", () -> repairUplinks(all));
-          }
-          return all;
-        });
+    return wiring.call(() -> {
+      if (check) {
+        problems.attempt("switch", bridges::check);
+        uplinks.forget();
+      }
+      followLinks(check);
+      var all = List.copyOf(sandboxes.values());
+      if (check && !all.isEmpty()) {
+        problems.attempt("uplinks", () -> repairUplinks(all));
+      }
+      return all;
+    });
   }
 
   private void followLinks(boolean check) {

@@ -86,13 +86,12 @@ public final class OverlayProber implements AutoCloseable {
   private void run() {
     try {
       // A thread that may enter namespaces saves two thread switches per round.
-      Namespace.together(
-          () -> {
-            do {
-              round();
-            } while (wakeup.pause(PERIOD) && !closed);
-            return this;
-          });
+      Namespace.together(() -> {
+        do {
+          round();
+        } while (wakeup.pause(PERIOD) && !closed);
+        return this;
+      });
     } catch (IOException e) {
       LOG.error("networks: probing other nodes failed", e);
     }
@@ -167,15 +166,14 @@ public final class OverlayProber implements AutoCloseable {
 
   private void send(Namespace from, List<Path> paths) {
     try {
-      from.call(
-          () -> {
-            for (var path : paths) {
-              var address = IpArguments.address(path.address);
-              var target = new InetSocketAddress(address, NetworkDoctor.CLOSED_PORT);
-              pending.put(path, new TcpProbe(SocketChannel.open(), null, target));
-            }
-            return paths;
-          });
+      from.call(() -> {
+        for (var path : paths) {
+          var address = IpArguments.address(path.address);
+          var target = new InetSocketAddress(address, NetworkDoctor.CLOSED_PORT);
+          pending.put(path, new TcpProbe(SocketChannel.open(), null, target));
+        }
+        return paths;
+      });
     } catch (IOException | IllegalArgumentException e) {
       // The fault is on this node, and says nothing of the others.
       LOG.debug("no probes from {}", from, e);
@@ -190,14 +188,13 @@ public final class OverlayProber implements AutoCloseable {
         .distinct()
         .forEach(last -> last.history.recordRound(1, 0));
     // A response on any path to a node replaces its misses.
-    pending.forEach(
-        (path, probe) -> {
-          if (probe.finish().responded()) {
-            var history = new ProbeHistory();
-            history.recordRound(1, 1);
-            proven.put(path.nodeId, new Proven(path, history));
-          }
-        });
+    pending.forEach((path, probe) -> {
+      if (probe.finish().responded()) {
+        var history = new ProbeHistory();
+        history.recordRound(1, 1);
+        proven.put(path.nodeId, new Proven(path, history));
+      }
+    });
     pending.clear();
   }
 

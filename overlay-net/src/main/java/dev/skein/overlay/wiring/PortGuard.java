@@ -119,16 +119,15 @@ public final class PortGuard {
   /// The link of the default route, or else that of the node's address.
   String outerLink() throws IOException {
     return node.host()
-        .call(
-            () -> {
-              var own = NetworkInterface.getByInetAddress(node.address());
-              return KernelText.contents("/proc/thread-self/net/route")
-                  .lines()
-                  .filter(line -> line.matches("\\S+\t0{8}\t(\\S+\t){5}0{8}\t.*"))
-                  .map(line -> line.substring(0, line.indexOf('\t')))
-                  .findFirst()
-                  .orElse(own == null ? "" : own.getName());
-            });
+        .call(() -> {
+          var own = NetworkInterface.getByInetAddress(node.address());
+          return KernelText.contents("/proc/thread-self/net/route")
+              .lines()
+              .filter(line -> line.matches("\\S+\t0{8}\t(\\S+\t){5}0{8}\t.*"))
+              .map(line -> line.substring(0, line.indexOf('\t')))
+              .findFirst()
+              .orElse(own == null ? "" : own.getName());
+        });
   }
 
   private void apply(Part part, boolean check) throws IOException {

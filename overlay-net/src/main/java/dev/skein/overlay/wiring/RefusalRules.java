@@ -244,12 +244,11 @@ final class RefusalRules {
 
     private String refuse(List<OpenPort> ports) {
       refused.addAll(ports);
-      exceptions.forEach(
-          (rule, met) -> {
-            if (met.stream().anyMatch(ports::contains)) {
-              doubts.add(new Doubt(listed, rule));
-            }
-          });
+      exceptions.forEach((rule, met) -> {
+        if (met.stream().anyMatch(ports::contains)) {
+          doubts.add(new Doubt(listed, rule));
+        }
+      });
       return "drop";
     }
 

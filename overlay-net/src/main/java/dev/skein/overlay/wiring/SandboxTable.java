@@ -61,10 +61,9 @@ final class SandboxTable {
   void requireFreeAddresses(NetworkSandbox sandbox, SandboxRecord wanted) {
     for (var address : wanted.getLinkLocalAddressesList()) {
       if (sandboxes.values().stream()
-          .anyMatch(
-              other ->
-                  !other.equals(sandbox)
-                      && other.record().getLinkLocalAddressesList().contains(address))) {
+          .anyMatch(other ->
+              !other.equals(sandbox)
+                  && other.record().getLinkLocalAddressesList().contains(address))) {
         throw new IllegalArgumentException("another container has the address " + address);
       }
     }

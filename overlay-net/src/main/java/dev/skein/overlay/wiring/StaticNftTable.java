@@ -121,17 +121,14 @@ public final class StaticNftTable {
   /// @param table its family and its name
   public static String script(String table, Map<String, Chain> chains) {
     var script = new StringBuilder("add table " + table + "\n");
-    chains.forEach(
-        (name, chain) -> {
-          var hook =
-              chain.hook.isEmpty() ? "" : "{ type %s; policy accept; }".formatted(chain.hook);
-          script.append(
-              "add chain %1$s %2$s %3$s\nflush chain %1$s %2$s\n".formatted(table, name, hook));
-        });
-    chains.forEach(
-        (name, chain) ->
-            chain.rules.forEach(
-                rule -> script.append("add rule %s %s %s\n".formatted(table, name, rule))));
+    chains.forEach((name, chain) -> {
+      var hook = chain.hook.isEmpty() ? "" : "{ type %s; policy accept; }".formatted(chain.hook);
+      script.append(
+          "add chain %1$s %2$s %3$s\nflush chain %1$s %2$s\n".formatted(table, name, hook));
+    });
+    chains.forEach((name, chain) ->
+        chain.rules.forEach(
+            rule -> script.append("add rule %s %s %s\n".formatted(table, name, rule))));
     return script.toString();
   }
 

@@ -54,9 +54,8 @@ record TaskConnection(
         connections.add(new TaskConnection(flow.getOriginal(), server, flow));
       }
     }
-    sockets.forEach(
-        (sends, socket) ->
-            connections.add(new TaskConnection(FlowTable.reverse(sends), socket, null)));
+    sockets.forEach((sends, socket) ->
+        connections.add(new TaskConnection(FlowTable.reverse(sends), socket, null)));
     return connections;
   }
 

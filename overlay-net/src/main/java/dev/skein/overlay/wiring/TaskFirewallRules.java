@@ -149,14 +149,13 @@ record TaskFirewallRules(
       }
     }
     var rules = new ArrayList<String>();
-    numbers.forEach(
-        (protocol, ports) -> {
-          var match =
-              translated
-                  ? "ct status dnat meta l4proto " + protocol + " ct original proto-dst"
-                  : protocol + " dport";
-          rules.add("%s %s goto refuse".formatted(match, set(ports.stream())));
-        });
+    numbers.forEach((protocol, ports) -> {
+      var match =
+          translated
+              ? "ct status dnat meta l4proto " + protocol + " ct original proto-dst"
+              : protocol + " dport";
+      rules.add("%s %s goto refuse".formatted(match, set(ports.stream())));
+    });
     return rules;
   }
 

@@ -86,9 +86,8 @@ final class TaskNftRules {
     var vips = new HashMap<InetAddress, List<InetAddress>>();
     networks.forEach(overlay -> vips.putAll(overlay.virtualIps()));
     var chains = new HashMap<String, Chain<?>>();
-    vips.forEach(
-        (vip, ready) ->
-            chains.put(chain(vip), new Chain<>(null, ready, all -> balance(all, start))));
+    vips.forEach((vip, ready) ->
+        chains.put(chain(vip), new Chain<>(null, ready, all -> balance(all, start))));
     chains.put("choose_zone", new Chain<>(null, vips, TaskNftRules::zones));
     chains.put("choose_vip", new Chain<>(null, vips.keySet(), TaskNftRules::dispatch));
     chains.put("find_unready", new Chain<>(null, vips.keySet(), TaskNftRules::unready));

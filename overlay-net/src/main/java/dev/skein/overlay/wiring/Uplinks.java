@@ -91,11 +91,10 @@ public final class Uplinks {
   public static boolean isLinkLocal(String text) {
     return NumericAddress.parse(text)
         .filter(Cidr.parse("169.254.0.0/16")::contains)
-        .filter(
-            address ->
-                Stream.of(RANGE, "169.254.0.0/24", "169.254.168.0/22")
-                    .map(Cidr::parse)
-                    .noneMatch(range -> range.contains(address)))
+        .filter(address ->
+            Stream.of(RANGE, "169.254.0.0/24", "169.254.168.0/22")
+                .map(Cidr::parse)
+                .noneMatch(range -> range.contains(address)))
         .isPresent();
   }
 

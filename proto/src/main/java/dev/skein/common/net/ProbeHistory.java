@@ -50,9 +50,9 @@ public final class ProbeHistory {
     return cleanRounds < CLEAN_ROUNDS ? BURST : 1 + misses;
   }
 
-  /// Takes the late responses to the last round, before the present one ends. If at least half of
-  /// a round's responses were late and none is missing, the peer is only far away. TCP repeats a
-  /// lost probe, so fewer late responses are losses.
+  /// Takes the late responses to the last round, before the present one ends. If at least half of a
+  /// round's responses were late and none is missing, the peer is only far away. TCP repeats a lost
+  /// probe, so fewer late responses are losses.
   public void recordLateResponses(int sent, int late, int missing) {
     isFar = sent > 1 && missing == 0 && 2 * late >= sent;
     if (isFar) {

@@ -3,8 +3,8 @@ package dev.skein.common.text;
 import java.util.Collection;
 import org.jspecify.annotations.Nullable;
 
-/// Suggests corrections for mistyped words. picocli's own suggestions compare pairs of letters,
-/// and offer `autoscale` for `lgos`.
+/// Suggests corrections for mistyped words. picocli's own suggestions compare pairs of letters, and
+/// offer `autoscale` for `lgos`.
 public final class TypoSuggestion {
   private TypoSuggestion() {}
 

@@ -18,7 +18,7 @@ import java.util.zip.CRC32;
 ///
 /// @param credential the only part that is sent; a secret
 /// @param rootDigest SHA-256 of the root of the managers' certificates, in hex; empty if the text
-///     is only a credential
+///   is only a credential
 /// @param addresses `HOST:PORT` of the API when the token was made, in the order to try
 public record ApiToken(String credential, String rootDigest, List<String> addresses) {
   /// The subject of a manager's certificate. No route's certificate from the same root has it.

@@ -37,8 +37,8 @@ public final class ContainerRefs {
         : all.stream().filter(c -> c.getId().startsWith(ref)).toList();
   }
 
-  /// Like [#byNameOrId], and else by host name. Any service may choose a host name, so one that
-  /// two services have is ambiguous, even while only one of them runs.
+  /// Like [#byNameOrId], and else by host name. Any service may choose a host name, so one that two
+  /// services have is ambiguous, even while only one of them runs.
   ///
   /// @param all the newest first
   public static List<ContainerInfo> matching(List<ContainerInfo> all, String ref) {

@@ -115,11 +115,10 @@ public final class ContainerSettingRules {
   public static void check(ContainerSpec spec, DriverConfig logDriver) {
     Stream.concat(spec.getCapabilityAddList().stream(), spec.getCapabilityDropList().stream())
         .map(ContainerSettingRules::capability)
-        .forEach(
-            name ->
-                require(
-                    name.equals(ALL) || CAPABILITIES.contains(name),
-                    "unknown capability '" + name + "'"));
+        .forEach(name ->
+            require(
+                name.equals(ALL) || CAPABILITIES.contains(name),
+                "unknown capability '" + name + "'"));
     for (var name : spec.getSysctlsMap().keySet()) {
       require(
           SYSCTL.matcher(name).matches(),
@@ -154,11 +153,10 @@ public final class ContainerSettingRules {
       require(isAddress(server), "invalid DNS server '" + server + "': it must be an IP address");
     }
     Stream.concat(dns.getSearchList().stream(), dns.getOptionsList().stream())
-        .forEach(
-            word ->
-                require(
-                    WORD.matcher(word).matches(),
-                    "invalid DNS search domain or option '" + word + "'"));
+        .forEach(word ->
+            require(
+                WORD.matcher(word).matches(),
+                "invalid DNS search domain or option '" + word + "'"));
   }
 
   private static boolean isAddress(String text) {

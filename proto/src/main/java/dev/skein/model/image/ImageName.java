@@ -121,8 +121,8 @@ public record ImageName(String host, String repository, String tag, String diges
     return digest.isEmpty() ? this : new ImageName(host, repository, "", digest);
   }
 
-  /// The name as users write it: `nginx:1.28`. Docker Hub stays in a name that would otherwise
-  /// mean another registry.
+  /// The name as users write it: `nginx:1.28`. Docker Hub stays in a name that would otherwise mean
+  /// another registry.
   public String familiar() {
     var slash = repository.indexOf('/');
     if (slash >= 0 && isHost(repository.substring(0, slash))) {

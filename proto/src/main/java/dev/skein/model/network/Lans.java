@@ -85,10 +85,8 @@ public final class Lans {
     var parent = parent(spec, node.getHostname());
     var found =
         node.getInterfacesList().stream()
-            .filter(
-                each ->
-                    each.getName().equals(parent.link())
-                        || each.getName().equals(parent.toString()))
+            .filter(each ->
+                each.getName().equals(parent.link()) || each.getName().equals(parent.toString()))
             .toList();
     if (found.isEmpty()) {
       return "it reports no usable interface " + parent.link();

@@ -88,8 +88,8 @@ public final class RouteText {
     return Routes.address(read(named.toList()));
   }
 
-  /// Returns the route with the options of the text in place of its own options of those names.
-  /// A header replaces only the header of its name. `no-OPTION` removes an option, and
+  /// Returns the route with the options of the text in place of its own options of those names. A
+  /// header replaces only the header of its name. `no-OPTION` removes an option, and
   /// `no-OPTION=VALUE` one of its values.
   public static Route changed(Route present, String text) {
     var options = options(format(present));
@@ -124,10 +124,9 @@ public final class RouteText {
     }
     require(REPEATABLE.contains(key), REMOVAL + key + " takes no value");
     require(
-        options.removeIf(
-            old ->
-                key(old).equals(key)
-                    && value.equalsIgnoreCase(slot(old).isEmpty() ? old.getValue() : slot(old))),
+        options.removeIf(old ->
+            key(old).equals(key)
+                && value.equalsIgnoreCase(slot(old).isEmpty() ? old.getValue() : slot(old))),
         "the route's %s has no such value".formatted(key));
   }
 

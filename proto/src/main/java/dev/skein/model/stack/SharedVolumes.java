@@ -54,39 +54,34 @@ public final class SharedVolumes {
         || placement.getMaxReplicas() > 0
         || placement.getPreferencesCount() > 0
         || service.getEndpointSpec().getPortsList().stream()
-            .anyMatch(
-                port ->
-                    port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST
-                        && port.getPublishedPort() != 0);
+            .anyMatch(port ->
+                port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST
+                    && port.getPublishedPort() != 0);
   }
 
   public SharedVolumes(Collection<ServiceSpec> services) {
     var written = new TreeSet<String>();
-    services.forEach(
-        service ->
-            paths(service)
-                .forEach(
-                    (path, writes) -> {
-                      if (writes) {
-                        written.add(path);
-                      }
-                    }));
+    services.forEach(service ->
+        paths(service)
+            .forEach((path, writes) -> {
+              if (writes) {
+                written.add(path);
+              }
+            }));
     for (var service : services) {
       var writes = new TreeMap<String, Boolean>();
       paths(service)
-          .forEach(
-              (path, isWritten) ->
-                  written.stream()
-                      .filter(other -> NodePaths.overlap(path, other))
-                      .forEach(other -> writes.merge(other, isWritten, Boolean::logicalOr)));
+          .forEach((path, isWritten) ->
+              written.stream()
+                  .filter(other -> NodePaths.overlap(path, other))
+                  .forEach(other -> writes.merge(other, isWritten, Boolean::logicalOr)));
       service.getTaskTemplate().getContainerSpec().getMountsList().stream()
           .filter(mount -> isPlain(mount) || (isBound(mount) && service.getVolumeTogether()))
           .forEach(
               mount -> writes.merge(mount.getSource(), !mount.getReadOnly(), (a, b) -> a || b));
-      writes.forEach(
-          (volume, isWritten) ->
-              uses.computeIfAbsent(volume, _ -> new ArrayList<>())
-                  .add(new Use(service, volume, isWritten)));
+      writes.forEach((volume, isWritten) ->
+          uses.computeIfAbsent(volume, _ -> new ArrayList<>())
+              .add(new Use(service, volume, isWritten)));
       volumesOf.put(service.getName(), List.copyOf(writes.keySet()));
     }
     uses.values().stream()
@@ -149,21 +144,19 @@ public final class SharedVolumes {
     users.replaceAll((_, all) -> all.stream().distinct().toList());
     users
         .values()
-        .removeIf(
-            all ->
-                (all.size() == 1 && !hasSeveralTasks(all.getFirst()))
-                    || all.stream().allMatch(ServiceSpec::getVolumeTogether));
+        .removeIf(all ->
+            (all.size() == 1 && !hasSeveralTasks(all.getFirst()))
+                || all.stream().allMatch(ServiceSpec::getVolumeTogether));
     return users;
   }
 
   private static boolean isExchange(List<Use> uses) {
     return uses.stream()
         .filter(Use::writes)
-        .anyMatch(
-            use ->
-                uses.size() > 1
-                    || ((NodePaths.isPath(use.volume) || use.service.getVolumeTogether())
-                        && hasSeveralTasks(use.service)));
+        .anyMatch(use ->
+            uses.size() > 1
+                || ((NodePaths.isPath(use.volume) || use.service.getVolumeTogether())
+                    && hasSeveralTasks(use.service)));
   }
 
   /// The uses of each volume that several services mount and one of them writes to.

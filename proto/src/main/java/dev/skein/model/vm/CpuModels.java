@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 /// A guest's processor as QEMU takes it: a model, and flags that it adds, as in
 /// `Westmere-v1,+avx,+xsave`. Every flag here survives a migration to a node that lists it. Pure.
 public final class CpuModels {
-  /// The instructions of x86-64-v3, and then Intel's
-  /// and AMD's protections against Spectre, Meltdown and MDS.
+  /// The instructions of x86-64-v3, and then Intel's and AMD's protections against Spectre,
+  /// Meltdown and MDS.
   public static final List<String> PROCESSOR_FLAGS =
       words(
           "abm avx avx2 bmi1 bmi2 f16c fma movbe xsave"

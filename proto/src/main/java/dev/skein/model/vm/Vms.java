@@ -234,24 +234,22 @@ public final class Vms {
     // These labels are no hardware, but are refused in the same places.
     var _ = ImageIdentity.of(labels);
     var spec = VmSpec.newBuilder();
-    labels.forEach(
-        (name, value) -> {
-          var what = "the image's label " + name;
-          switch (name) {
-            case LABEL + "cpus" -> spec.setCpus((int) number(what, value, 1, CPUS_MAX));
-            case LABEL + "memory" ->
-                spec.setMemoryBytes(number(what, value, MEMORY_MIN, MEMORY_MAX));
-            case LABEL + "firmware" -> spec.setFirmware(named(what, value, Firmware.values()));
-            case LABEL + "disk-bus" -> spec.setDiskBus(named(what, value, DiskBus.values()));
-            case LABEL + "network-card" ->
-                spec.setNetworkCard(named(what, value, NetworkCard.values()));
-            case LABEL + "card-names" ->
-                spec.setCardNames(String.join(",", CardName.split(what, value)));
-            case LABEL + "tpm" -> spec.setTpm(isTrue(what, value));
-            case LABEL + "secure-boot" -> spec.setSecureBoot(isTrue(what, value));
-            default -> {}
-          }
-        });
+    labels.forEach((name, value) -> {
+      var what = "the image's label " + name;
+      switch (name) {
+        case LABEL + "cpus" -> spec.setCpus((int) number(what, value, 1, CPUS_MAX));
+        case LABEL + "memory" -> spec.setMemoryBytes(number(what, value, MEMORY_MIN, MEMORY_MAX));
+        case LABEL + "firmware" -> spec.setFirmware(named(what, value, Firmware.values()));
+        case LABEL + "disk-bus" -> spec.setDiskBus(named(what, value, DiskBus.values()));
+        case LABEL + "network-card" ->
+            spec.setNetworkCard(named(what, value, NetworkCard.values()));
+        case LABEL + "card-names" ->
+            spec.setCardNames(String.join(",", CardName.split(what, value)));
+        case LABEL + "tpm" -> spec.setTpm(isTrue(what, value));
+        case LABEL + "secure-boot" -> spec.setSecureBoot(isTrue(what, value));
+        default -> {}
+      }
+    });
     return spec.build();
   }
 
@@ -285,13 +283,11 @@ public final class Vms {
     return choices.stream()
         .filter(choice -> name(choice).equalsIgnoreCase(word))
         .findFirst()
-        .orElseThrow(
-            () ->
-                new IllegalArgumentException(
-                    "%s must be one of %s"
-                        .formatted(
-                            what,
-                            choices.stream().map(Vms::name).collect(Collectors.joining(", ")))));
+        .orElseThrow(() ->
+            new IllegalArgumentException(
+                "%s must be one of %s"
+                    .formatted(
+                        what, choices.stream().map(Vms::name).collect(Collectors.joining(", ")))));
   }
 
   private static boolean isTrue(String what, String text) {

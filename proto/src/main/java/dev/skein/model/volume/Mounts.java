@@ -101,13 +101,11 @@ public final class Mounts {
             + driver
             + "' is not supported: there are no plugins; the driver local mounts NFS and CIFS by"
             + " its options type, device and o");
-    options.forEach(
-        (key, value) -> {
-          require(
-              OPTIONS.contains(key), "invalid volume option '" + key + "': use type, device and o");
-          // The value may hold a password.
-          require(isText(value), "volume option '" + key + "' is too long or holds a zero byte");
-        });
+    options.forEach((key, value) -> {
+      require(OPTIONS.contains(key), "invalid volume option '" + key + "': use type, device and o");
+      // The value may hold a password.
+      require(isText(value), "volume option '" + key + "' is too long or holds a zero byte");
+    });
     var device = options.getOrDefault("device", "");
     if (isBound(options)) {
       require(

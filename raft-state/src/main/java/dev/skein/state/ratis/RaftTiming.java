@@ -5,7 +5,7 @@ import java.time.Duration;
 /// Timeouts of a member.
 ///
 /// @param electionMin how long a member may be silent while its port accepts connections, because
-///     it is busy or paused. `FastFailover` does not wait that long for a member that is gone
+///   it is busy or paused. `FastFailover` does not wait that long for a member that is gone
 /// @param electionMax the end of the range from which Ratis draws its own timeouts
 /// @param proposal a proposal or barrier without an outcome fails after this
 /// @param membership adding a member, including its catching up, fails after this

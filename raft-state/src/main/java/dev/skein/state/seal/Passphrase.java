@@ -40,7 +40,7 @@ public final class Passphrase {
   /// A passphrase for a new backup.
   ///
   /// @param bytes any bytes; a byte order mark with its encoding, and line ends at their end, don't
-  ///     count, so that typing and a file give the same passphrase
+  ///   count, so that typing and a file give the same passphrase
   /// @throws SealException unless 12 to 1024 bytes remain
   public Passphrase(byte[] bytes) throws SealException {
     this(List.of(text(TextFile.unmarked(bytes))));

@@ -79,7 +79,7 @@ public final class Sealer {
   /// Opens a record.
   ///
   /// @throws SealException if it was altered, is of another kind or a newer format, or its key is
-  ///     not in the keyring
+  ///   not in the keyring
   public byte[] open(Kind kind, byte[] sealed) throws SealException {
     if (sealed.length < OVERHEAD_BYTES) {
       throw new SealException("sealed record is truncated to " + sealed.length + " bytes");

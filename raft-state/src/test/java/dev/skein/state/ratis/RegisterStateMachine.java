@@ -27,6 +27,7 @@ public final class RegisterStateMachine implements ReplicatedStateMachine {
 
   /// Entries are applied only while nobody else has its permit.
   public final Semaphore applying = new Semaphore(1);
+
   private final AtomicInteger restores = new AtomicInteger();
 
   public static byte[] put(String key, String value) {

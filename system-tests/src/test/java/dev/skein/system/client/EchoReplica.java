@@ -102,15 +102,14 @@ public final class EchoReplica {
   }
 
   private static void echo(StringValue message, StreamObserver<StringValue> answer) {
-    later(
-        () -> {
-          answer.onNext(message);
-          if (message.getValue().isEmpty()) {
-            answer.onError(Status.INVALID_ARGUMENT.withDescription("no text").asException());
-          } else {
-            answer.onCompleted();
-          }
-        });
+    later(() -> {
+      answer.onNext(message);
+      if (message.getValue().isEmpty()) {
+        answer.onError(Status.INVALID_ARGUMENT.withDescription("no text").asException());
+      } else {
+        answer.onCompleted();
+      }
+    });
   }
 
   private static void later(Runnable answer) {
@@ -121,10 +120,9 @@ public final class EchoReplica {
     @Override
     protected void channelRead0(ChannelHandlerContext context, Object message) {
       var answer = message instanceof TextWebSocketFrame frame ? frame.retain() : version();
-      later(
-          () -> {
-            var _ = context.writeAndFlush(answer);
-          });
+      later(() -> {
+        var _ = context.writeAndFlush(answer);
+      });
     }
 
     private static Object version() {

@@ -18,9 +18,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
-/// Clients of a published service that send one request after another. They
-/// record every request without status 200 and a whole body. Unlike the JDK's client, they never
-/// retry.
+/// Clients of a published service that send one request after another. They record every request
+/// without status 200 and a whole body. Unlike the JDK's client, they never retry.
 ///
 /// Some clients use a new connection and the next node for every request. Others stay at one node
 /// and keep their connection until an answer says that it was the last one there. Only those notice

@@ -21,10 +21,9 @@ public final class Standbys {
         "the standby of %s on %s is newer than %s".formatted(volume, node, now),
         () ->
             assertThat(cli.ok(list).lines().map(line -> line.strip().split(" ", -1)))
-                .anySatisfy(
-                    row -> {
-                      assertThat(row).hasSize(3).startsWith(volume, node);
-                      assertThat(Instant.parse(row[2])).isAfter(now);
-                    }));
+                .anySatisfy(row -> {
+                  assertThat(row).hasSize(3).startsWith(volume, node);
+                  assertThat(Instant.parse(row[2])).isAfter(now);
+                }));
   }
 }

@@ -15,8 +15,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 
-/// Clients that write one change after another, and record the acknowledged writes. Each writer
-/// has its own [CounterService]. After a write that is not acknowledged, it continues at another
+/// Clients that write one change after another, and record the acknowledged writes. Each writer has
+/// its own [CounterService]. After a write that is not acknowledged, it continues at another
 /// manager.
 public final class Writers implements AutoCloseable {
 

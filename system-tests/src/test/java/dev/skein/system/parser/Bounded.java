@@ -22,7 +22,7 @@ final class Bounded {
   /// The parser's value, or nothing if the parser refused the input with a message.
   ///
   /// @param refusals the parser's own errors. Subclasses don't count: a [NumberFormatException] is
-  ///     an [IllegalArgumentException] that explains nothing.
+  ///   an [IllegalArgumentException] that explains nothing.
   static <T> Optional<T> parse(Callable<T> parser, Class<?>... refusals) {
     long startMillis = cpuMillis();
     long startBytes = THREADS.getCurrentThreadAllocatedBytes();

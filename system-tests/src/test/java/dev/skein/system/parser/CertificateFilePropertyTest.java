@@ -29,32 +29,29 @@ class CertificateFilePropertyTest extends ParserProperties {
   Arbitrary<String> wellFormed() {
     var between = any("", "\n", "\uFEFF", "Bag Attributes\n    friendlyName: Jörg\n", "# -----\n");
     return Arbitraries.shuffle(Pem.encode(OWN.chain().getFirst()), ROOT.getCertificate(), KEY)
-        .flatMap(
-            blocks ->
-                all(
-                    between,
-                    blocks.get(0),
-                    between,
-                    any(blocks.get(1), blocks.get(1).strip()),
-                    blocks.get(2),
-                    optional(blocks.get(0))))
-        .flatMap(
-            text ->
-                any("\n", "\r\n", "\r", " \n", "\n\t", " ").map(end -> text.replace("\n", end)));
+        .flatMap(blocks ->
+            all(
+                between,
+                blocks.get(0),
+                between,
+                any(blocks.get(1), blocks.get(1).strip()),
+                blocks.get(2),
+                optional(blocks.get(0))))
+        .flatMap(text ->
+            any("\n", "\r\n", "\r", " \n", "\n\t", " ").map(end -> text.replace("\n", end)));
   }
 
   @Override
   boolean check(String input) {
     var bundle = Bounded.parse(() -> read(input), IllegalArgumentException.class);
-    bundle.ifPresent(
-        each -> {
-          // What the nodes get is read as the same.
-          var issued = each.issued(RouteTls.ROUTE_TLS_SECRET, "");
-          assertThat(read(issued.getChain() + issued.getKey())).isEqualTo(each);
-          assertThat(each.chain().getFirst().getPublicKey())
-              .isEqualTo(OWN.chain().getFirst().getPublicKey());
-          each.covers("a.test");
-        });
+    bundle.ifPresent(each -> {
+      // What the nodes get is read as the same.
+      var issued = each.issued(RouteTls.ROUTE_TLS_SECRET, "");
+      assertThat(read(issued.getChain() + issued.getKey())).isEqualTo(each);
+      assertThat(each.chain().getFirst().getPublicKey())
+          .isEqualTo(OWN.chain().getFirst().getPublicKey());
+      each.covers("a.test");
+    });
     return bundle.isPresent();
   }
 

@@ -38,15 +38,14 @@ class ChannelAddressPropertyTest extends ParserProperties {
   @Override
   boolean check(String input) {
     var parsed = Bounded.parse(() -> parse(input), IllegalArgumentException.class);
-    parsed.ifPresent(
-        address -> {
-          assertThat(address.receiver()).matches("(https?|smtps?)://[^/?@\\s]+");
-          assertThat(address.uri().getRawUserInfo()).isNull();
-          assertThat(ChannelAddress.parse(input, address.format())).isEqualTo(address);
-          if (address.format() != AlertFormat.ALERT_FORMAT_MAIL) {
-            assertThat(HttpRequest.newBuilder(address.uri()).build().uri().toString()).isASCII();
-          }
-        });
+    parsed.ifPresent(address -> {
+      assertThat(address.receiver()).matches("(https?|smtps?)://[^/?@\\s]+");
+      assertThat(address.uri().getRawUserInfo()).isNull();
+      assertThat(ChannelAddress.parse(input, address.format())).isEqualTo(address);
+      if (address.format() != AlertFormat.ALERT_FORMAT_MAIL) {
+        assertThat(HttpRequest.newBuilder(address.uri()).build().uri().toString()).isASCII();
+      }
+    });
     return parsed.isPresent();
   }
 

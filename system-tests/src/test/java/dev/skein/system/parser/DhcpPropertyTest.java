@@ -41,12 +41,11 @@ class DhcpPropertyTest extends ParserProperties {
   @Override
   boolean check(String input) {
     var answer = Bounded.parse(() -> answer(input)).orElseThrow();
-    answer.ifPresent(
-        text -> {
-          assertThat(text.length()).isBetween(300, DhcpResponder.ANSWER_BYTES_MAX);
-          assertThat(text).startsWith("\2").matches("(?s).*\377\0*");
-          assertThat(text.substring(16, 20)).isIn("\12\0\1\2", "\0\0\0\0");
-        });
+    answer.ifPresent(text -> {
+      assertThat(text.length()).isBetween(300, DhcpResponder.ANSWER_BYTES_MAX);
+      assertThat(text).startsWith("\2").matches("(?s).*\377\0*");
+      assertThat(text.substring(16, 20)).isIn("\12\0\1\2", "\0\0\0\0");
+    });
     return answer.isPresent();
   }
 

@@ -32,12 +32,11 @@ class DnsZonePropertyTest extends ParserProperties {
   @Override
   boolean check(String input) {
     var parsed = Bounded.parse(() -> DnsZone.parse(input), IllegalArgumentException.class);
-    parsed.ifPresent(
-        zone -> {
-          assertThat(zone.name()).matches("[a-z0-9_.-]+");
-          var url = (zone.provider().equals("rfc2136") ? "dns://" : "") + zone.address();
-          assertThat(URI.create(url).getHost()).isNotEmpty();
-        });
+    parsed.ifPresent(zone -> {
+      assertThat(zone.name()).matches("[a-z0-9_.-]+");
+      var url = (zone.provider().equals("rfc2136") ? "dns://" : "") + zone.address();
+      assertThat(URI.create(url).getHost()).isNotEmpty();
+    });
     return parsed.isPresent();
   }
 

@@ -99,11 +99,10 @@ class HttpFramingPropertyTest extends ParserProperties implements AutoCloseable 
   }
 
   private HttpPeers.Outcome relay(List<String> pieces, boolean isAnswer) {
-    return Bounded.parse(
-            () ->
-                isAnswer
-                    ? peers.exchange(List.of(POST + "\r\n"), pieces, true)
-                    : peers.exchange(pieces, List.of(NO_CONTENT), false))
+    return Bounded.parse(() ->
+            isAnswer
+                ? peers.exchange(List.of(POST + "\r\n"), pieces, true)
+                : peers.exchange(pieces, List.of(NO_CONTENT), false))
         .orElseThrow();
   }
 

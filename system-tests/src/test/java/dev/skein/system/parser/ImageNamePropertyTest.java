@@ -30,15 +30,14 @@ class ImageNamePropertyTest extends ParserProperties {
   boolean check(String input) {
     var parsed = Bounded.parse(() -> ImageName.parse(input), IllegalArgumentException.class);
     assertThat(ImageName.isValid(input)).isEqualTo(parsed.isPresent());
-    parsed.ifPresent(
-        name -> {
-          assertThat(name.reference()).isNotEmpty();
-          // The defaults may take a name beyond the longest that is read.
-          if (name.toString().length() <= 512) {
-            assertThat(ImageName.parse(name.familiar())).isEqualTo(name);
-            assertThat(ImageName.parse(name.toString())).isEqualTo(name);
-          }
-        });
+    parsed.ifPresent(name -> {
+      assertThat(name.reference()).isNotEmpty();
+      // The defaults may take a name beyond the longest that is read.
+      if (name.toString().length() <= 512) {
+        assertThat(ImageName.parse(name.familiar())).isEqualTo(name);
+        assertThat(ImageName.parse(name.toString())).isEqualTo(name);
+      }
+    });
     return parsed.isPresent();
   }
 }

@@ -49,11 +49,10 @@ class OvfPropertyTest extends ParserProperties {
     var ovf =
         Bounded.parse(
             () -> new OvfDescriptor(input.getBytes(UTF_8)), IllegalArgumentException.class);
-    ovf.ifPresent(
-        machine -> {
-          assertThat(Vms.ofLabels(Vms.labels(machine.hardware()))).isEqualTo(machine.hardware());
-          VmdkPropertyTest.assertInside(machine.disks().getFirst().path());
-        });
+    ovf.ifPresent(machine -> {
+      assertThat(Vms.ofLabels(Vms.labels(machine.hardware()))).isEqualTo(machine.hardware());
+      VmdkPropertyTest.assertInside(machine.disks().getFirst().path());
+    });
     return ovf.isPresent();
   }
 }

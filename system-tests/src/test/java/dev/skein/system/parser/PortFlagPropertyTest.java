@@ -39,12 +39,11 @@ class PortFlagPropertyTest extends ParserProperties {
   @Override
   boolean check(String input) {
     var parsed = Bounded.parse(() -> PublishedPort.parse(input), IllegalArgumentException.class);
-    parsed.ifPresent(
-        ports -> {
-          assertThat(ports.size()).isBetween(1, PublishedPort.RANGE_MAX);
-          checkPort(ports.getFirst());
-          checkPort(ports.getLast());
-        });
+    parsed.ifPresent(ports -> {
+      assertThat(ports.size()).isBetween(1, PublishedPort.RANGE_MAX);
+      checkPort(ports.getFirst());
+      checkPort(ports.getLast());
+    });
     return parsed.isPresent();
   }
 

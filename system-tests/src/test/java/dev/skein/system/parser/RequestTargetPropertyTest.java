@@ -112,9 +112,8 @@ class RequestTargetPropertyTest extends ParserProperties {
   private static String decoded(String path) {
     return ESCAPE
         .matcher(path)
-        .replaceAll(
-            hex ->
-                Matcher.quoteReplacement(Character.toString(Integer.parseInt(hex.group(1), 16))));
+        .replaceAll(hex ->
+            Matcher.quoteReplacement(Character.toString(Integer.parseInt(hex.group(1), 16))));
   }
 
   private static String withoutDots(String path) {

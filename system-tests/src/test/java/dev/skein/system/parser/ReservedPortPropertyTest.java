@@ -18,12 +18,11 @@ class ReservedPortPropertyTest extends ParserProperties {
   @Override
   boolean check(String input) {
     var parsed = Bounded.parse(() -> NodePorts.parse(input), IllegalArgumentException.class);
-    parsed.ifPresent(
-        ports -> {
-          assertThat(ports).hasSize(input.contains("/") ? 1 : 2);
-          ports.forEach(
-              port -> assertThat(NodePorts.parse(NodePorts.text(port))).containsExactly(port));
-        });
+    parsed.ifPresent(ports -> {
+      assertThat(ports).hasSize(input.contains("/") ? 1 : 2);
+      ports.forEach(
+          port -> assertThat(NodePorts.parse(NodePorts.text(port))).containsExactly(port));
+    });
     return parsed.isPresent();
   }
 }

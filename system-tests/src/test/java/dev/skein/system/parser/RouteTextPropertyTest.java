@@ -145,10 +145,9 @@ class RouteTextPropertyTest extends ParserProperties {
             "a_b.example.com:80", "no name with an underscore",
             "a.example.com/../x:80", "invalid path",
             "a.example.com/x:80,tls=passthrough", "has no path")
-        .forEach(
-            (text, advice) ->
-                assertThatIllegalArgumentException()
-                    .isThrownBy(() -> RouteText.parse(text))
-                    .withMessageContaining(advice));
+        .forEach((text, advice) ->
+            assertThatIllegalArgumentException()
+                .isThrownBy(() -> RouteText.parse(text))
+                .withMessageContaining(advice));
   }
 }

@@ -66,12 +66,11 @@ final class Texts {
             .as((place, text) -> new Edit(place, 0, stretch(text)));
     var repeated =
         Combinators.combine(texts, place(), Arbitraries.integers().between(1, 12))
-            .as(
-                (text, place, length) -> {
-                  int from = place % (text.length() + 1);
-                  var range = text.substring(from, Math.min(text.length(), from + length));
-                  return new Edit(from, 0, stretch(range)).applyTo(text);
-                });
+            .as((text, place, length) -> {
+              int from = place % (text.length() + 1);
+              var range = text.substring(from, Math.min(text.length(), from + length));
+              return new Edit(from, 0, stretch(range)).applyTo(text);
+            });
     return Arbitraries.oneOf(edited(texts, inserted, 1, 2), edited(repeated, inserted, 0, 1));
   }
 
@@ -90,14 +89,13 @@ final class Texts {
   private static Arbitrary<String> edited(
       Arbitrary<String> texts, Arbitrary<Edit> edit, int min, int max) {
     return Combinators.combine(texts, edit.list().ofMinSize(min).ofMaxSize(max))
-        .as(
-            (text, edits) -> {
-              var result = text;
-              for (var each : edits) {
-                result = each.applyTo(result);
-              }
-              return result;
-            });
+        .as((text, edits) -> {
+          var result = text;
+          for (var each : edits) {
+            result = each.applyTo(result);
+          }
+          return result;
+        });
   }
 
   private static Arbitrary<String> awkward() {

@@ -31,11 +31,10 @@ class VersionTagPropertyTest extends ParserProperties {
   @Override
   boolean check(String input) {
     var parsed = Bounded.parse(() -> VersionTag.parse(input)).orElseThrow();
-    parsed.ifPresent(
-        tag -> {
-          assertThat(tag.form().chars().filter(c -> c == '#')).hasSameSizeAs(tag.numbers());
-          assertThat(tag.updates(List.of(input, input + "x"))).isEqualTo(new Updates("", ""));
-        });
+    parsed.ifPresent(tag -> {
+      assertThat(tag.form().chars().filter(c -> c == '#')).hasSameSizeAs(tag.numbers());
+      assertThat(tag.updates(List.of(input, input + "x"))).isEqualTo(new Updates("", ""));
+    });
     return parsed.isPresent();
   }
 

@@ -26,8 +26,8 @@ public final class Recorder {
 
   /// `record WORK` notes what the swarm in that directory answers and stores, and kills it. `clean
   /// WORK` removes what the swarm has left on the machine, and `purge DATA` does that for one node.
-  /// `sandbox WORK` starts a containerd for each node, and writes the variables that lead to it.
-  /// It also starts a registry, and writes the name of an image there to `small-image`.
+  /// `sandbox WORK` starts a containerd for each node, and writes the variables that lead to it. It
+  /// also starts a registry, and writes the name of an image there to `small-image`.
   public static void main(String[] arguments) throws Exception {
     var work = Path.of(arguments[1]);
     if (arguments[0].equals("purge")) {

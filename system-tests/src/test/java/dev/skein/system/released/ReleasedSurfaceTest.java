@@ -18,12 +18,11 @@ final class ReleasedSurfaceTest {
     var today = ProgramSurface.of(Checkout.root());
     var tests = new ArrayList<DynamicTest>();
     for (var release : Release.all()) {
-      today.forEach(
-          (file, entries) ->
-              tests.add(
-                  dynamicTest(
-                      release + "/" + file,
-                      () -> release.requireKept(file, promised(release, file), entries))));
+      today.forEach((file, entries) ->
+          tests.add(
+              dynamicTest(
+                  release + "/" + file,
+                  () -> release.requireKept(file, promised(release, file), entries))));
     }
     return tests;
   }

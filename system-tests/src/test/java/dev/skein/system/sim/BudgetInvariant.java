@@ -89,10 +89,9 @@ final class BudgetInvariant {
     return VolumeJobs.holding(state).stream()
         .map(job -> VolumeJobs.tasksOf(state, job))
         .filter(tasks -> tasks.contains(task))
-        .anyMatch(
-            tasks ->
-                tasks.stream().filter(each -> each.getServiceId().equals(service.getId())).count()
-                    > service.getSpec().getMaxUnavailable());
+        .anyMatch(tasks ->
+            tasks.stream().filter(each -> each.getServiceId().equals(service.getId())).count()
+                > service.getSpec().getMaxUnavailable());
   }
 
   private static boolean deadlineIsOver(Node node, Service service, Instant now) {

@@ -242,11 +242,10 @@ final class ChoreAndFault {
       case DISK_HANGS -> lasting(on -> owner.ail(Ailments.Kind.HUNG_DISK, on));
       case DISK_FILLS -> lasting(on -> owner.ail(Ailments.Kind.UNWRITABLE_DISK, on));
       case DISK_TURNS_READ_ONLY ->
-          lasting(
-              on -> {
-                owner.ail(Ailments.Kind.UNWRITABLE_DISK, on);
-                owner.ail(Ailments.Kind.READ_ONLY_DISK, on);
-              });
+          lasting(on -> {
+            owner.ail(Ailments.Kind.UNWRITABLE_DISK, on);
+            owner.ail(Ailments.Kind.READ_ONLY_DISK, on);
+          });
       case DAEMON_CRASHES -> {
         if (owner.isUp()) {
           owner.killAgent();

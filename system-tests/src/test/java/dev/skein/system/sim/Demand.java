@@ -146,10 +146,8 @@ record Demand(Service service, long version, TaskSpec task, EndpointSpec endpoin
       return List.of();
     }
     var bindsPin = !stack().isEmpty();
-    return storage(
-            mount ->
-                mount.getType() == MountType.MOUNT_TYPE_VOLUME
-                    || (bindsPin && !mount.getReadOnly()))
+    return storage(mount ->
+            mount.getType() == MountType.MOUNT_TYPE_VOLUME || (bindsPin && !mount.getReadOnly()))
         .stream()
         .filter(storage -> storage.kind != Storage.Kind.NETWORK_VOLUME)
         .toList();

@@ -196,17 +196,16 @@ class GeneratedFieldsTest {
   private static void observe(String prefix, Message message, Set<String> missing) {
     message
         .getAllFields()
-        .forEach(
-            (field, set) -> {
-              var path = prefix + "." + field.getName();
-              missing.remove(path);
-              for (var value : set instanceof List<?> values ? values : List.of(set)) {
-                if (value instanceof Message inner && hasFields(field)) {
-                  observe(path, inner, missing);
-                } else if (value instanceof EnumValueDescriptor constant) {
-                  missing.remove(path + "." + constant.getName());
-                }
-              }
-            });
+        .forEach((field, set) -> {
+          var path = prefix + "." + field.getName();
+          missing.remove(path);
+          for (var value : set instanceof List<?> values ? values : List.of(set)) {
+            if (value instanceof Message inner && hasFields(field)) {
+              observe(path, inner, missing);
+            } else if (value instanceof EnumValueDescriptor constant) {
+              missing.remove(path + "." + constant.getName());
+            }
+          }
+        });
   }
 }

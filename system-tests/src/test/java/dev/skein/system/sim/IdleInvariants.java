@@ -138,16 +138,15 @@ final class IdleInvariants {
     }
     other
         .alarms()
-        .forEach(
-            (key, at) -> {
-              var known = core.alarms().get(key);
-              require(
-                  known != null && !known.isAfter(at),
-                  "a leader that looked at everything would look at %s again at %s, this one at %s",
-                  key,
-                  at,
-                  known);
-            });
+        .forEach((key, at) -> {
+          var known = core.alarms().get(key);
+          require(
+              known != null && !known.isAfter(at),
+              "a leader that looked at everything would look at %s again at %s, this one at %s",
+              key,
+              at,
+              known);
+        });
   }
 
   /// A backup that has to wait follows no changes, but is tried again at short intervals.

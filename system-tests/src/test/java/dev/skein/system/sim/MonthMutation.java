@@ -129,12 +129,11 @@ enum MonthMutation {
     return (state, dirty, now) -> {
       var changes =
           state.services().values().stream()
-              .map(
-                  service -> {
-                    var shown = service.toBuilder();
-                    error.accept(shown.getSpecBuilder());
-                    return ChangeSets.update(shown.build());
-                  })
+              .map(service -> {
+                var shown = service.toBuilder();
+                error.accept(shown.getSpecBuilder());
+                return ChangeSets.update(shown.build());
+              })
               .toList();
       var seen = state.apply(state.index() + 1, List.of(ChangeSets.of(now, changes))).state();
       return real.plan(seen, dirty, now);

@@ -20,8 +20,8 @@ import java.util.HashSet;
 import org.jspecify.annotations.Nullable;
 
 /// Replicas move only as the cluster's rearrangement says, and only a limited number at once, or
-/// away from a sick node. None is stopped before its successor runs, or is prepared if the two
-/// must not overlap. A failed successor is not replaced: the old task stays.
+/// away from a sick node. None is stopped before its successor runs, or is prepared if the two must
+/// not overlap. A failed successor is not replaced: the old task stays.
 final class MoveInvariant {
   void check(Commit commit, Instant now) {
     for (var change : commit.changes()) {
@@ -50,10 +50,9 @@ final class MoveInvariant {
     require(
         cluster != null
             && cluster.getRearrangement().getMovesList().stream()
-                .anyMatch(
-                    move ->
-                        move.getTaskId().equals(task.getMovedFrom())
-                            && move.getToNodeId().equals(task.getNodeId())),
+                .anyMatch(move ->
+                    move.getTaskId().equals(task.getMovedFrom())
+                        && move.getToNodeId().equals(task.getNodeId())),
         "task %s is moved to %s as task %s, which nobody asked for",
         task.getMovedFrom(),
         task.getNodeId(),

@@ -82,44 +82,40 @@ enum Mutation {
 
   A_ROLLBACK_REPLACES_WHAT_STILL_RUNS(
       UpdatePlanner.class,
-      seeing(
-          service ->
-              service.getSpecBuilder().getTaskTemplateBuilder().setForceUpdate(Long.MAX_VALUE))),
+      seeing(service ->
+          service.getSpecBuilder().getTaskTemplateBuilder().setForceUpdate(Long.MAX_VALUE))),
 
   AN_UPDATE_KNOWS_NO_BUDGET(UpdatePlanner.class, seeing(Mutation::withoutBudget)),
 
   A_DRAIN_KNOWS_NO_BUDGET(
       EvictPlanner.class,
-      seeing(
-          service -> {
-            service.getSpecBuilder().getUpdateConfigBuilder().setParallelism(0);
-            withoutBudget(service);
-          })),
+      seeing(service -> {
+        service.getSpecBuilder().getUpdateConfigBuilder().setParallelism(0);
+        withoutBudget(service);
+      })),
 
   AN_UPDATE_DOES_NOT_HOLD_AFTER_ITS_CANARIES(
       UpdatePlanner.class, seeing(service -> service.setPromotedVersion(service.getSpecVersion()))),
 
   A_JOB_RUNS_ALL_AT_ONCE(
       ReconcilePlanner.class,
-      seeing(
-          service -> {
-            if (service.getSpec().getMode().hasReplicatedJob()) {
-              service
-                  .getSpecBuilder()
-                  .getModeBuilder()
-                  .getReplicatedJobBuilder()
-                  .setMaxConcurrent(Integer.MAX_VALUE);
-            }
-          })),
+      seeing(service -> {
+        if (service.getSpec().getMode().hasReplicatedJob()) {
+          service
+              .getSpecBuilder()
+              .getModeBuilder()
+              .getReplicatedJobBuilder()
+              .setMaxConcurrent(Integer.MAX_VALUE);
+        }
+      })),
 
   A_JOB_RUNS_AGAIN_WHAT_IT_HAS_COMPLETED(
       RestartPlanner.class,
-      seeing(
-          service -> {
-            if (service.getSpec().getMode().hasReplicatedJob()) {
-              service.getSpecBuilder().getModeBuilder().getReplicatedBuilder().setReplicas(1);
-            }
-          })),
+      seeing(service -> {
+        if (service.getSpec().getMode().hasReplicatedJob()) {
+          service.getSpecBuilder().getModeBuilder().getReplicatedBuilder().setReplicas(1);
+        }
+      })),
 
   A_DUE_RUN_IS_BEGUN_AGAIN_AND_AGAIN(
       CronJobPlanner.class,
@@ -127,15 +123,14 @@ enum Mutation {
 
   A_RUN_BEGINS_THOUGH_THE_LAST_ONE_GOES_ON(
       CronJobPlanner.class,
-      seeing(
-          service -> {
-            if (service.getSpec().hasSchedule()) {
-              service
-                  .getSpecBuilder()
-                  .getScheduleBuilder()
-                  .setConcurrency(ScheduleConcurrency.SCHEDULE_CONCURRENCY_REPLACE);
-            }
-          })),
+      seeing(service -> {
+        if (service.getSpec().hasSchedule()) {
+          service
+              .getSpecBuilder()
+              .getScheduleBuilder()
+              .setConcurrency(ScheduleConcurrency.SCHEDULE_CONCURRENCY_REPLACE);
+        }
+      })),
 
   AN_EARLIER_RUN_IS_NEVER_STOPPED(ReconcilePlanner.class, without(Mutation::stops)),
 
@@ -260,13 +255,12 @@ enum Mutation {
     List.copyOf(changes).stream()
         .filter(Change::hasCreate)
         .findFirst()
-        .ifPresent(
-            change -> {
-              var task = change.getCreate().getTask();
-              // An id that no leader gives to another task.
-              var id = new IdSource(new SplittableRandom(task.getId().hashCode())).next();
-              changes.add(ChangeSets.create(task.toBuilder().setId(id).build()));
-            });
+        .ifPresent(change -> {
+          var task = change.getCreate().getTask();
+          // An id that no leader gives to another task.
+          var id = new IdSource(new SplittableRandom(task.getId().hashCode())).next();
+          changes.add(ChangeSets.create(task.toBuilder().setId(id).build()));
+        });
   }
 
   private static Plan toFirstNode(Planner real, ClusterState state, DirtyKeys dirty, Instant now) {
@@ -274,12 +268,11 @@ enum Mutation {
     var first = state.nodes().isEmpty() ? "" : state.nodes().values().iterator().next().getId();
     return new Plan(
         plan.changes().stream()
-            .map(
-                change ->
-                    hasNoNode(change, state)
-                        ? ChangeSets.update(
-                            change.getUpdate().getTask().toBuilder().setNodeId(first).build())
-                        : change)
+            .map(change ->
+                hasNoNode(change, state)
+                    ? ChangeSets.update(
+                        change.getUpdate().getTask().toBuilder().setNodeId(first).build())
+                    : change)
             .toList(),
         plan.wakes());
   }

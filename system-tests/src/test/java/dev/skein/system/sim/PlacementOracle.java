@@ -189,14 +189,13 @@ final class PlacementOracle {
     var wanted = demand.task().getPlacement().getPlatformsList();
     return wanted.isEmpty()
         || wanted.stream()
-            .anyMatch(
-                each ->
-                    isEmptyOr(each.getOs(), List.of(actual.getOs()))
-                        && isEmptyOr(
-                            each.getArchitecture()
-                                .replace("amd64", "x86_64")
-                                .replace("arm64", "aarch64"),
-                            List.of(actual.getArchitecture())));
+            .anyMatch(each ->
+                isEmptyOr(each.getOs(), List.of(actual.getOs()))
+                    && isEmptyOr(
+                        each.getArchitecture()
+                            .replace("amd64", "x86_64")
+                            .replace("arm64", "aarch64"),
+                        List.of(actual.getArchitecture())));
   }
 
   private static boolean isEmptyOr(String wanted, List<String> offered) {
@@ -213,14 +212,12 @@ final class PlacementOracle {
     return demand.task().getNetworksList().stream()
         .filter(NetworkAttachmentConfig::hasLan)
         .map(NetworkAttachmentConfig::getLan)
-        .allMatch(
-            lan ->
-                node.getInterfacesList().stream()
-                    .anyMatch(
-                        link ->
-                            link.getName().equals(lan.getOptionsOrThrow("parent"))
-                                && !link.getNoCarrier()
-                                && (link.getBridge() || lan.getDriver().equals("macvlan"))));
+        .allMatch(lan ->
+            node.getInterfacesList().stream()
+                .anyMatch(link ->
+                    link.getName().equals(lan.getOptionsOrThrow("parent"))
+                        && !link.getNoCarrier()
+                        && (link.getBridge() || lan.getDriver().equals("macvlan"))));
   }
 
   static boolean satisfiesConstraints(Demand demand, Node node) {

@@ -57,12 +57,11 @@ final class ProgressOracle {
           && change.after() instanceof Service after
           && before.getSpecVersion() != after.getSpecVersion()) {
         slots(before, commit.before())
-            .forEach(
-                (slot, tasks) -> {
-                  if (tasks.stream().allMatch(PlannedStep::isPending)) {
-                    pendingBeforeUpdate.add(slot);
-                  }
-                });
+            .forEach((slot, tasks) -> {
+              if (tasks.stream().allMatch(PlannedStep::isPending)) {
+                pendingBeforeUpdate.add(slot);
+              }
+            });
       } else if (change.after() instanceof Task task && TaskStates.isPlaced(task)) {
         pendingBeforeUpdate.remove(Slot.of(task));
       }
@@ -168,11 +167,10 @@ final class ProgressOracle {
     return own.isJob()
         || Stream.of(own, Demand.current(own.service()))
             .map(demand -> demand.task().getRestartPolicy())
-            .anyMatch(
-                policy ->
-                    policy.getMaxAttempts() > 0
-                        || policy.getCondition() == RestartCondition.RESTART_CONDITION_NONE
-                        || policy.getCondition() == RestartCondition.RESTART_CONDITION_ON_FAILURE);
+            .anyMatch(policy ->
+                policy.getMaxAttempts() > 0
+                    || policy.getCondition() == RestartCondition.RESTART_CONDITION_NONE
+                    || policy.getCondition() == RestartCondition.RESTART_CONDITION_ON_FAILURE);
   }
 
   private static UpdateConfig rollout(Service service) {
@@ -245,10 +243,9 @@ final class ProgressOracle {
             .filter(node -> !SimulatedWorker.failsOn(wanted.task(), node.getId()))
             .filter(node -> wanted.namespaceOwners().stream().allMatch(it -> runsOn(it, node)))
             .filter(_ -> wanted.namespaceOwners().stream().noneMatch(it -> waitsWith(wanted, it)))
-            .filter(
-                node ->
-                    companions.stream()
-                        .allMatch(other -> PlacementOracle.satisfiesConstraints(other, node)))
+            .filter(node ->
+                companions.stream()
+                    .allMatch(other -> PlacementOracle.satisfiesConstraints(other, node)))
             .map(Node::getId)
             .toList();
     // Which of several nodes holds the replica is the scheduler's choice, so all must work.

@@ -89,10 +89,8 @@ final class RestartInvariant {
                 && old.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN)
             || old.getAttachmentsCount() < then.getAttachmentsCount()
             || state.objects(Kinds.VOLUME_JOB).values().stream()
-                .anyMatch(
-                    job ->
-                        job.getTaskId().equals(old.getId())
-                            || VolumeJobs.concerns(state, job, old)),
+                .anyMatch(job ->
+                    job.getTaskId().equals(old.getId()) || VolumeJobs.concerns(state, job, old)),
         "task %s replaces %s on the same node, which could have gone on",
         placed.getId(),
         then == null ? null : then.getId());

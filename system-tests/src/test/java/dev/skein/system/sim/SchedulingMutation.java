@@ -116,11 +116,10 @@ enum SchedulingMutation {
     return (state, dirty, now) -> {
       var plan = real.plan(state, dirty, now);
       var changes = new ArrayList<>(plan.changes());
-      changes.replaceAll(
-          change ->
-              change.getCreate().hasTask()
-                  ? ChangeSets.create(error.apply(change.getCreate().getTask().toBuilder()).build())
-                  : change);
+      changes.replaceAll(change ->
+          change.getCreate().hasTask()
+              ? ChangeSets.create(error.apply(change.getCreate().getTask().toBuilder()).build())
+              : change);
       return new Plan(changes, plan.wakes());
     };
   }
@@ -143,27 +142,21 @@ enum SchedulingMutation {
 
   private static Stream<Change> noMounts(ClusterState state) {
     return state.services().values().stream()
-        .map(
-            service -> {
-              var shown = service.toBuilder();
-              shown
-                  .getSpecBuilder()
-                  .getTaskTemplateBuilder()
-                  .getContainerSpecBuilder()
-                  .clearMounts();
-              return ChangeSets.update(shown.build());
-            });
+        .map(service -> {
+          var shown = service.toBuilder();
+          shown.getSpecBuilder().getTaskTemplateBuilder().getContainerSpecBuilder().clearMounts();
+          return ChangeSets.update(shown.build());
+        });
   }
 
   private static Stream<Change> hugeNodes(ClusterState state) {
     return state.nodes().values().stream()
-        .map(
-            node -> {
-              var shown = node.toBuilder();
-              var resources = shown.getDescriptionBuilder().getResourcesBuilder();
-              resources.setNanoCpus(1L << 50).setMemoryBytes(1L << 50);
-              return ChangeSets.update(shown.build());
-            });
+        .map(node -> {
+          var shown = node.toBuilder();
+          var resources = shown.getDescriptionBuilder().getResourcesBuilder();
+          resources.setNanoCpus(1L << 50).setMemoryBytes(1L << 50);
+          return ChangeSets.update(shown.build());
+        });
   }
 
   private static Stream<Change> noOutage(ClusterState state) {

@@ -111,13 +111,11 @@ record SimulateMonths(
       }
     }
     var lines = new ArrayList<>(List.of("EVENT            CHECK      FAILED  OF DAYS  KNOWN"));
-    rows.forEach(
-        (row, findings) -> {
-          var first = findings.getFirst();
-          var isKnown = known.has(first) ? "yes" : "no";
-          lines.add(
-              "%s %7d %8d  %s".formatted(row, findings.size(), days.get(event(first)), isKnown));
-        });
+    rows.forEach((row, findings) -> {
+      var first = findings.getFirst();
+      var isKnown = known.has(first) ? "yes" : "no";
+      lines.add("%s %7d %8d  %s".formatted(row, findings.size(), days.get(event(first)), isKnown));
+    });
     return lines;
   }
 

@@ -174,11 +174,10 @@ class SimulatedClusterTest {
   void aKnownBugOfStandbysIsNoticed(StandbyMutation mutation) {
     // The search for the rarest bug begins at a likely seed. An outdated seed only costs time.
     var first = mutation == StandbyMutation.AN_OLD_LEADER_GRANTS_WITHOUT_A_QUORUM ? 2_170 : 0;
-    assertThatThrownBy(
-            () ->
-                LongStream.range(first, first + 4_000)
-                    .filter(SimulatedStandbys::areIn)
-                    .forEach(seed -> new SimulatedCluster(seed, mutation).run()))
+    assertThatThrownBy(() ->
+            LongStream.range(first, first + 4_000)
+                .filter(SimulatedStandbys::areIn)
+                .forEach(seed -> new SimulatedCluster(seed, mutation).run()))
         .isInstanceOf(Violation.class)
         .message()
         .containsAnyOf(mutation.noticedAs.toArray(String[]::new));
@@ -212,10 +211,8 @@ class SimulatedClusterTest {
             Planners.create(ids).stream()
                 .filter(each -> !(each instanceof VolumeClaimPlanner))
                 .toList();
-    assertThatThrownBy(
-            () ->
-                LongStream.range(100, 200)
-                    .forEach(seed -> new SimulatedCluster(seed, forgetful).run()))
+    assertThatThrownBy(() ->
+            LongStream.range(100, 200).forEach(seed -> new SimulatedCluster(seed, forgetful).run()))
         .hasMessageContaining("but its volume is on");
   }
 
@@ -226,9 +223,8 @@ class SimulatedClusterTest {
             Planners.create(ids).stream()
                 .map(each -> each instanceof VolumeJobPlanner ? withoutLastPass(each) : each)
                 .toList();
-    assertThatThrownBy(
-            () ->
-                LongStream.range(100, 200).forEach(seed -> new SimulatedCluster(seed, hasty).run()))
+    assertThatThrownBy(() ->
+            LongStream.range(100, 200).forEach(seed -> new SimulatedCluster(seed, hasty).run()))
         .hasMessageMatching("volume .* has lost \\d+ writes");
   }
 
@@ -258,11 +254,10 @@ class SimulatedClusterTest {
                 .map(each -> each instanceof StackPlanner ? withoutDependencies(each) : each)
                 .toList();
 
-    assertThatThrownBy(
-            () ->
-                LongStream.range(200, 300)
-                    .filter(SimulatedStacks::areIn)
-                    .forEach(seed -> new SimulatedCluster(seed, hasty).run()))
+    assertThatThrownBy(() ->
+            LongStream.range(200, 300)
+                .filter(SimulatedStacks::areIn)
+                .forEach(seed -> new SimulatedCluster(seed, hasty).run()))
         .hasMessageContaining("was changed before");
   }
 

@@ -21,12 +21,10 @@ final class SimulatedDemands {
   /// The generic resources of each node.
   static List<GenericResource> gpus() {
     return Stream.of("one", "two")
-        .map(
-            name ->
-                GenericResource.newBuilder()
-                    .setNamedResourceSpec(
-                        NamedGenericResource.newBuilder().setKind(GPU).setValue(name))
-                    .build())
+        .map(name ->
+            GenericResource.newBuilder()
+                .setNamedResourceSpec(NamedGenericResource.newBuilder().setKind(GPU).setValue(name))
+                .build())
         .toList();
   }
 

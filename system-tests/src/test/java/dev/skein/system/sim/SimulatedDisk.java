@@ -124,12 +124,11 @@ final class SimulatedDisk {
 
   /// Only the copy of the node that the state names may be usable, and it has every write.
   void check() {
-    volumes.forEach(
-        (name, copy) -> {
-          if (copy.sealedBy == null) {
-            requireLatest(name, copy);
-          }
-        });
+    volumes.forEach((name, copy) -> {
+      if (copy.sealedBy == null) {
+        requireLatest(name, copy);
+      }
+    });
   }
 
   private void requireLatest(String name, Copy copy) {

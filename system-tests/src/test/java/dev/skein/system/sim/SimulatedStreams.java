@@ -87,11 +87,10 @@ final class SimulatedStreams {
         stage = Stage.FLUSHED;
       }
       case FLUSHED -> {
-        send(
-            () -> {
-              target.memory = memory;
-              hasMemory = true;
-            });
+        send(() -> {
+          target.memory = memory;
+          hasMemory = true;
+        });
         stage = Stage.SENT;
       }
       case SENT -> {

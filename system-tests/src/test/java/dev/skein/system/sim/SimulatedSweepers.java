@@ -33,15 +33,14 @@ final class SimulatedSweepers {
 
   void sweep() {
     cluster.workers().values().forEach(SimulatedWorker::reportVolumes);
-    cluster.withStore(
-        store -> {
-          new StackVolumeSweeper(store, questions).sweep();
-          new OwnerSweeper(store, questions, cluster::now).sweep();
-          var removals = TokenAdmission.sweep(store.state(), cluster.now());
-          if (!removals.isEmpty()) {
-            store.commit(ChangeSets.of(cluster.now(), removals));
-          }
-        });
+    cluster.withStore(store -> {
+      new StackVolumeSweeper(store, questions).sweep();
+      new OwnerSweeper(store, questions, cluster::now).sweep();
+      var removals = TokenAdmission.sweep(store.state(), cluster.now());
+      if (!removals.isEmpty()) {
+        store.commit(ChangeSets.of(cluster.now(), removals));
+      }
+    });
   }
 
   private CompletableFuture<Boolean> answer(String nodeId, DispatcherMessage message) {

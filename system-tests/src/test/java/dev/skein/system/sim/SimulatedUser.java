@@ -133,11 +133,9 @@ final class SimulatedUser {
   void resumePaused() {
     services(service -> service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_CANARY)
         .forEach(this::promote);
-    services(
-            service ->
-                service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_PAUSED
-                    || service.getUpdateStatus().getState()
-                        == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED)
+    services(service ->
+            service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_PAUSED
+                || service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED)
         .forEach(this::resume);
   }
 

@@ -302,12 +302,11 @@ final class SimulatedWorker {
   /// Ids of the tasks with a running process here.
   Set<String> running() {
     var running = new TreeSet<String>();
-    processes.forEach(
-        (task, process) -> {
-          if (process.isRunning()) {
-            running.add(task);
-          }
-        });
+    processes.forEach((task, process) -> {
+      if (process.isRunning()) {
+        running.add(task);
+      }
+    });
     return running;
   }
 
@@ -345,13 +344,12 @@ final class SimulatedWorker {
     perform(
         starting.recover(
             List.copyOf(disk.values()), started, NetworkUpdate.getDefaultInstance(), time.now()));
-    processes.forEach(
-        (task, process) -> {
-          var code = process.exitCode();
-          if (code != null) {
-            tell(task, new TaskEvent.Exited(code, ""), Duration.ofMillis(10));
-          }
-        });
+    processes.forEach((task, process) -> {
+      var code = process.exitCode();
+      if (code != null) {
+        tell(task, new TaskEvent.Exited(code, ""), Duration.ofMillis(10));
+      }
+    });
     connectAfter(chance.millis(10, 300));
   }
 
@@ -837,11 +835,8 @@ final class SimulatedWorker {
   TaskEvent.Started started(List<PortConfig> wanted, boolean isVm) {
     var ports =
         wanted.stream()
-            .map(
-                port ->
-                    PortConfig.newBuilder(port)
-                        .setPublishedPort(40_000 + portsUsed++ % 25_000)
-                        .build())
+            .map(port ->
+                PortConfig.newBuilder(port).setPublishedPort(40_000 + portsUsed++ % 25_000).build())
             .toList();
     return new TaskEvent.Started(
         chance.between(100, 30_000), ports, null, isVm ? SimulatedVms.STATUS : null);

@@ -41,13 +41,12 @@ class SimulatedYearsTest {
       years.week().forEach((what, count) -> peaks.merge(what, count, Math::max));
     }
     var grown = new ArrayList<String>();
-    late.forEach(
-        (what, count) -> {
-          long before = early.getOrDefault(what, 0L);
-          if (count > before * 11 / 10 + 2) {
-            grown.add("%s: %d, and later %d".formatted(what, before, count));
-          }
-        });
+    late.forEach((what, count) -> {
+      long before = early.getOrDefault(what, 0L);
+      if (count > before * 11 / 10 + 2) {
+        grown.add("%s: %d, and later %d".formatted(what, before, count));
+      }
+    });
     return grown;
   }
 }

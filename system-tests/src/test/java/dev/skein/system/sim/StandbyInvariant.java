@@ -57,20 +57,18 @@ final class StandbyInvariant {
   // ---- One instant
 
   static void requireOneInstant(String jobId, Map<String, Copy> volumes) {
-    volumes.forEach(
-        (name, copy) ->
-            volumes.forEach(
-                (otherName, other) ->
-                    require(
-                        !copy.since().isAfter(other.until()),
-                        "the standby of job %s %s: it has the write to %s at %s, but not the write"
-                            + " to %s at %s",
-                        jobId,
-                        MIXED,
-                        name,
-                        copy.since(),
-                        otherName,
-                        other.until())));
+    volumes.forEach((name, copy) ->
+        volumes.forEach((otherName, other) ->
+            require(
+                !copy.since().isAfter(other.until()),
+                "the standby of job %s %s: it has the write to %s at %s, but not the write"
+                    + " to %s at %s",
+                jobId,
+                MIXED,
+                name,
+                copy.since(),
+                otherName,
+                other.until())));
   }
 
   private void requireShownInstant(VolumeJob job, Map<String, Copy> volumes) {
@@ -82,16 +80,15 @@ final class StandbyInvariant {
     var instant =
         shown.computeIfAbsent(
             job.getRound().getInstant(), at -> Times.instant(at).minus(cluster.leaderSkew()));
-    volumes.forEach(
-        (name, copy) ->
-            require(
-                !copy.until().isBefore(instant.minus(DRIFT)),
-                "job %s shows the instant %s, %s to %s at %s",
-                job.getId(),
-                instant,
-                STALE,
-                name,
-                copy.until()));
+    volumes.forEach((name, copy) ->
+        require(
+            !copy.until().isBefore(instant.minus(DRIFT)),
+            "job %s shows the instant %s, %s to %s at %s",
+            job.getId(),
+            instant,
+            STALE,
+            name,
+            copy.until()));
   }
 
   void check(Commit commit) {
@@ -128,13 +125,12 @@ final class StandbyInvariant {
     }
     requireShownInstant(job, volumes);
     var successors = new TreeMap<String, Copy>();
-    volumes.forEach(
-        (name, copy) -> {
-          var data = new Data(job.getTargetNodeId());
-          data.predecessors.add(copy.data);
-          data.predecessors.addAll(replaced.get(job.getId()));
-          successors.put(name, new Copy(data, 0));
-        });
+    volumes.forEach((name, copy) -> {
+      var data = new Data(job.getTargetNodeId());
+      data.predecessors.add(copy.data);
+      data.predecessors.addAll(replaced.get(job.getId()));
+      successors.put(name, new Copy(data, 0));
+    });
     return successors;
   }
 
@@ -179,12 +175,11 @@ final class StandbyInvariant {
 
   private boolean isTakenOver(VolumeJob standby) {
     return cluster.state().objects(Kinds.VOLUME_JOB).values().stream()
-        .anyMatch(
-            job ->
-                job.getSourceLost()
-                    && job.getSourceNodeId().equals(standby.getSourceNodeId())
-                    && job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_FAILED
-                    && VolumeJobs.hasWork(job, job.getSourceNodeId()));
+        .anyMatch(job ->
+            job.getSourceLost()
+                && job.getSourceNodeId().equals(standby.getSourceNodeId())
+                && job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_FAILED
+                && VolumeJobs.hasWork(job, job.getSourceNodeId()));
   }
 
   /// The owner must have been out of action, or without both renewers of one of its leases.
@@ -194,10 +189,9 @@ final class StandbyInvariant {
         owner.wasOutOfActionAfter(since)
             || standbys.stream()
                 .map(VolumeJob::getId)
-                .anyMatch(
-                    id ->
-                        withoutStandby.getOrDefault(id, since).isAfter(since)
-                            && withoutLeader.getOrDefault(id, since).isAfter(since)),
+                .anyMatch(id ->
+                    withoutStandby.getOrDefault(id, since).isAfter(since)
+                        && withoutLeader.getOrDefault(id, since).isAfter(since)),
         "task %s on %s %s the leader or the standby's node was within reach",
         task,
         owner.id(),

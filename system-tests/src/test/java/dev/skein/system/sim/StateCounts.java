@@ -29,18 +29,17 @@ final class StateCounts {
   private static void addLists(String path, Message message, Map<String, Long> counts) {
     message
         .getAllFields()
-        .forEach(
-            (field, value) -> {
-              var name = path + "." + field.getName();
-              var values = value instanceof List<?> list ? list : List.of(value);
-              if (field.isRepeated()) {
-                counts.merge(name, (long) values.size(), Long::sum);
-              }
-              for (var each : values) {
-                if (each instanceof Message inner) {
-                  addLists(name, inner, counts);
-                }
-              }
-            });
+        .forEach((field, value) -> {
+          var name = path + "." + field.getName();
+          var values = value instanceof List<?> list ? list : List.of(value);
+          if (field.isRepeated()) {
+            counts.merge(name, (long) values.size(), Long::sum);
+          }
+          for (var each : values) {
+            if (each instanceof Message inner) {
+              addLists(name, inner, counts);
+            }
+          }
+        });
   }
 }

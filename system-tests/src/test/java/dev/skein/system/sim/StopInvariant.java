@@ -57,18 +57,16 @@ final class StopInvariant {
             .filter(PlannedStep::isPending)
             .map(pending -> Demand.current(Demand.of(pending, state).service()))
             .filter(sidecar -> sidecar.namespaceOwners().contains(name))
-            .anyMatch(
-                sidecar ->
-                    !PlacementOracle.satisfiesConstraints(sidecar, node)
-                        || !sidecar.pinnedData().isEmpty());
+            .anyMatch(sidecar ->
+                !PlacementOracle.satisfiesConstraints(sidecar, node)
+                    || !sidecar.pinnedData().isEmpty());
   }
 
   private static boolean isHeld(Task task, ClusterState state) {
     return VolumeJobs.holding(state).stream()
-        .anyMatch(
-            job ->
-                VolumeJobs.tasksOf(state, job).stream()
-                    .anyMatch(each -> each.getId().equals(task.getId())));
+        .anyMatch(job ->
+            VolumeJobs.tasksOf(state, job).stream()
+                .anyMatch(each -> each.getId().equals(task.getId())));
   }
 
   private static boolean isReplica(Task task, ClusterState state) {

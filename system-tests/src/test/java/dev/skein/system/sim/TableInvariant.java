@@ -81,15 +81,14 @@ final class TableInvariant {
   /// The order of endpoints depends on the updates, and means nothing.
   private List<MeshService> meshTable() {
     return mesh.table(_ -> false).stream()
-        .map(
-            service ->
-                service.toBuilder()
-                    .clearEndpoints()
-                    .addAllEndpoints(
-                        service.getEndpointsList().stream()
-                            .sorted(Comparator.comparing(MeshEndpoint::getTaskId))
-                            .toList())
-                    .build())
+        .map(service ->
+            service.toBuilder()
+                .clearEndpoints()
+                .addAllEndpoints(
+                    service.getEndpointsList().stream()
+                        .sorted(Comparator.comparing(MeshEndpoint::getTaskId))
+                        .toList())
+                .build())
         .toList();
   }
 

@@ -22,12 +22,11 @@ final class VolumeInvariant {
 
   void check(Commit commit, Instant now) {
     for (var job : SimulatedVolumeJobs.switched(commit)) {
-      held.replaceAll(
-          (_, data) ->
-              data.home.equals(job.getSourceNodeId())
-                      && VolumeJobs.concerns(commit.after(), job, data.writer)
-                  ? new Data(data.writer, job.getTargetNodeId(), Instant.EPOCH)
-                  : data);
+      held.replaceAll((_, data) ->
+          data.home.equals(job.getSourceNodeId())
+                  && VolumeJobs.concerns(commit.after(), job, data.writer)
+              ? new Data(data.writer, job.getTargetNodeId(), Instant.EPOCH)
+              : data);
     }
     for (var change : commit.changes()) {
       if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)

@@ -169,10 +169,9 @@ abstract class AccessMatrixStory extends ContainerLabStory {
     return MATRIX
         .lines()
         .map(line -> List.of(line.split(" *\\| *", -1)))
-        .map(
-            row ->
-                dynamicTest(
-                    row.get(0), () -> check(Actor.valueOf(row.get(1)), row.get(2), row.get(3))));
+        .map(row ->
+            dynamicTest(
+                row.get(0), () -> check(Actor.valueOf(row.get(1)), row.get(2), row.get(3))));
   }
 
   private static void check(Actor firstAllowed, String command, String output) {

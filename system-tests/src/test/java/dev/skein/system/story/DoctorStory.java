@@ -56,12 +56,11 @@ abstract class DoctorStory extends LabStory {
     assertThat(files.get("nodes/w1/daemon.log")).contains("[redacted]");
     assertThat(files.get("state/service.jsonl")).contains("DB=[redacted]", "registry.invalid/app");
     assertThat(files.get("doctor.txt")).contains("not as desired");
-    files.forEach(
-        (name, text) ->
-            assertThat(text)
-                .as(name)
-                .doesNotContain(secrets)
-                .doesNotContain(PLANTED, "PRIVATE KEY", base64("PLANTE")));
+    files.forEach((name, text) ->
+        assertThat(text)
+            .as(name)
+            .doesNotContain(secrets)
+            .doesNotContain(PLANTED, "PRIVATE KEY", base64("PLANTE")));
     remove("sick");
   }
 

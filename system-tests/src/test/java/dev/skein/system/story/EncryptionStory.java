@@ -276,14 +276,13 @@ abstract class EncryptionStory extends ContainerLabStory {
     var archive = directory.resolve("image.tar").toString();
     Programs.output("tar", "-cf", archive, "-C", files.toString(), "note");
     var capture =
-        capture(
-            () -> {
-              skein("image import ? marked:1", archive);
-              Await.soon(
-                  "w1 has a copy",
-                  () -> assertThat(skein("image ls --cluster")).containsPattern("marked.*w1"));
-              skein("volume move kept --to m1");
-            });
+        capture(() -> {
+          skein("image import ? marked:1", archive);
+          Await.soon(
+              "w1 has a copy",
+              () -> assertThat(skein("image ls --cluster")).containsPattern("marked.*w1"));
+          skein("volume move kept --to m1");
+        });
     assertThat(skein("exec keeper cat /data/note")).isEqualTo("marker-volume");
     assertEncrypted(capture);
     assertThat(capture.contains("marker-")).isFalse();
@@ -297,19 +296,16 @@ abstract class EncryptionStory extends ContainerLabStory {
   void aClosedPortIsAProblemAndNothingFallsBackToPlainText() throws Exception {
     closeThePort();
     var capture =
-        capture(
-            () -> {
-              outside.feed(
-                  "marker-udp-kernel", "socat", "-u", "-", "UDP:" + near.address() + ":8090");
-              Await.soon(
-                  "the problem is listed",
-                  () -> assertThat(skein("alert ls")).contains("2377/udp from"));
-              outside.feed(
-                  "marker-udp-proxy", "socat", "-u", "-", "UDP:" + near.address() + ":8091");
-              assertThat(manager.run("doctor").failed().out())
-                  .contains("2377")
-                  .doesNotContain("4789", "this TCP port");
-            });
+        capture(() -> {
+          outside.feed("marker-udp-kernel", "socat", "-u", "-", "UDP:" + near.address() + ":8090");
+          Await.soon(
+              "the problem is listed",
+              () -> assertThat(skein("alert ls")).contains("2377/udp from"));
+          outside.feed("marker-udp-proxy", "socat", "-u", "-", "UDP:" + near.address() + ":8091");
+          assertThat(manager.run("doctor").failed().out())
+              .contains("2377")
+              .doesNotContain("4789", "this TCP port");
+        });
     assertEncrypted(capture);
     openThePort();
     Await.soon("all ways work again", EncryptionStory::useAllWays);
@@ -394,12 +390,11 @@ abstract class EncryptionStory extends ContainerLabStory {
   @ReleaseOnly(cheaper = "RaftAtRpcPortTest")
   void aManagerJoinsAndLeavesThroughTheJoinPortAlone() throws Exception {
     var capture =
-        capture(
-            () -> {
-              skein("node promote w1");
-              skein("service rm echo caller");
-              skein("node demote w1");
-            });
+        capture(() -> {
+          skein("node promote w1");
+          skein("service rm echo caller");
+          skein("node demote w1");
+        });
     assertThat(capture.packets("dst host %s and tcp dst port 2377".formatted(far.address())))
         .isNotEmpty();
     assertThat(capture.packets("tcp port 2378")).isEmpty();

@@ -86,11 +86,10 @@ abstract class HealthStory {
         () ->
             assertThat(Tasks.of(m1, "web"))
                 .filteredOn(task -> before.contains(task.id()))
-                .anyMatch(
-                    task ->
-                        task.state().equals("failed")
-                            && task.error().contains("unhealthy: the health check failed 2 times")
-                            && task.error().contains("status 503: sick")));
+                .anyMatch(task ->
+                    task.state().equals("failed")
+                        && task.error().contains("unhealthy: the health check failed 2 times")
+                        && task.error().contains("status 503: sick")));
     var after = Tasks.ids(Tasks.awaitRunning(m1, "web", 2));
     assertThat(after).isNotEqualTo(before).containsAnyElementsOf(before);
     Await.soon(

@@ -18,9 +18,8 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 
-/// Clients that keep their connections lose none when replicas are
-/// taken away on purpose (docs/guides/graceful-shutdown.md). The tests are consecutive steps on one
-/// cluster.
+/// Clients that keep their connections lose none when replicas are taken away on purpose
+/// (docs/guides/graceful-shutdown.md). The tests are consecutive steps on one cluster.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 abstract class KeptConnectionStory {
 
@@ -82,15 +81,14 @@ abstract class KeptConnectionStory {
   @Order(2)
   @ReleaseOnly(cheaper = "KeptConnectionStory#anUpdateThatStartsFirst")
   void anUpdateThatStopsFirst() throws Exception {
-    losesNothing(
-        () ->
-            cli()
-                .ok(
-                    words(
-                        """
-                        service update --update-order stop-first --update-parallelism 2
-                          --env-add COLOUR=blue web
-                        """)));
+    losesNothing(() ->
+        cli()
+            .ok(
+                words(
+                    """
+                    service update --update-order stop-first --update-parallelism 2
+                      --env-add COLOUR=blue web
+                    """)));
   }
 
   @Test
@@ -109,14 +107,13 @@ abstract class KeptConnectionStory {
       })
   void aScaleDownAndTheRemovalOfAnotherService() throws Exception {
     create("other", OTHER);
-    losesNothing(
-        () -> {
-          cli().ok("service", "rm", "other");
-          cli().ok("service", "scale", "web=2");
-          Await.soon(
-              "the other service's processes end",
-              () -> assertThat(Tasks.alive(CLUSTER, "other")).isEmpty());
-        });
+    losesNothing(() -> {
+      cli().ok("service", "rm", "other");
+      cli().ok("service", "scale", "web=2");
+      Await.soon(
+          "the other service's processes end",
+          () -> assertThat(Tasks.alive(CLUSTER, "other")).isEmpty());
+    });
   }
 
   @Test

@@ -89,11 +89,10 @@ abstract class LogsStory {
           "the receiver has the lines",
           () ->
               assertThat(rsyslog.records())
-                  .anyMatch(
-                      record ->
-                          record.matches(
-                              "info\\|w1\\|night_web\\|night_web.1.\\w+\\|stdout\\|PANIC: no"
-                                  + " database"))
+                  .anyMatch(record ->
+                      record.matches(
+                          "info\\|w1\\|night_web\\|night_web.1.\\w+\\|stdout\\|PANIC: no"
+                              + " database"))
                   .anyMatch(record -> record.endsWith("panic: disk full")));
       Await.soon(
           "the problem is over",

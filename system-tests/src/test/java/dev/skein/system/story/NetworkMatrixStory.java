@@ -27,8 +27,8 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// A visitor and four containers try every path to three services on w1: `login` has a route with
-/// a password, `listed` a published port with an allow-list, and `open` no access control.
+/// A visitor and four containers try every path to three services on w1: `login` has a route with a
+/// password, `listed` a published port with an allow-list, and `open` no access control.
 ///
 /// The container `near` runs on w1 too. On m1 run `far`, `member`, which shares a network with
 /// `login`, and `exempt`, which has both exceptions from the task firewall.
@@ -147,10 +147,8 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
                 .results()
                 .map(match -> Integer.valueOf(match.group()))
                 .distinct()
-                .filter(
-                    port ->
-                        page(node, lab.node("w1").address(), port, "")
-                            .contains("marker-" + service))
+                .filter(port ->
+                    page(node, lab.node("w1").address(), port, "").contains("marker-" + service))
                 .findFirst());
   }
 

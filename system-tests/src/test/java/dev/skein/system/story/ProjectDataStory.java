@@ -75,9 +75,8 @@ abstract class ProjectDataStory extends ContainerLabStory {
         SOON,
         () ->
             assertThat(skein("volume ls --cluster").lines())
-                .anyMatch(
-                    line ->
-                        line.contains(VOLUME) && line.replace(VOLUME, "").contains("keep_db.1")));
+                .anyMatch(line ->
+                    line.contains(VOLUME) && line.replace(VOLUME, "").contains("keep_db.1")));
   }
 
   @Test

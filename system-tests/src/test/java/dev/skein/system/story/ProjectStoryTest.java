@@ -245,20 +245,19 @@ final class ProjectStoryTest {
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
       var deploy = threads.submit(() -> project.skein(other, Map.of(), "stack", "deploy"));
       var visitor =
-          threads.submit(
-              () -> {
-                Await.until(
-                    "the deployment ends",
-                    LONG.multipliedBy(2),
-                    () -> {
-                      var entry = "visit-" + System.nanoTime();
-                      if (project.sign(other, entry)) {
-                        acknowledged.add(entry);
-                      }
-                      assertThat(deploy.isDone()).isTrue();
-                    });
-                return acknowledged;
-              });
+          threads.submit(() -> {
+            Await.until(
+                "the deployment ends",
+                LONG.multipliedBy(2),
+                () -> {
+                  var entry = "visit-" + System.nanoTime();
+                  if (project.sign(other, entry)) {
+                    acknowledged.add(entry);
+                  }
+                  assertThat(deploy.isDone()).isTrue();
+                });
+            return acknowledged;
+          });
       try {
         Await.until("web rolls", LONG, () -> assertThat(deploy.isDone() || webRolls()).isTrue());
         leader.kill();
@@ -430,9 +429,8 @@ final class ProjectStoryTest {
 
   private static List<LabNode> holders() throws IOException {
     var images =
-        lab.ask(
-            client ->
-                client.get("/skein/v1/images?name=album:1", StoredImageList.getDefaultInstance()));
+        lab.ask(client ->
+            client.get("/skein/v1/images?name=album:1", StoredImageList.getDefaultInstance()));
     return images.getImages(0).getHoldersList().stream().map(lab::node).toList();
   }
 

@@ -160,15 +160,13 @@ final class RecoveryStoryTest {
     var project = new Guestbook(lab, home);
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
       var prepared =
-          threads.submit(
-              () -> {
-                ok("image import ? redis:7", project.redisFiles());
-                ok("secret create restic ?", password);
-                ok("secret create s3 ?", keys);
-                return ok(
-                    "volume repository add cloud ? --password-secret restic --keys-secret s3",
-                    BUCKET);
-              });
+          threads.submit(() -> {
+            ok("image import ? redis:7", project.redisFiles());
+            ok("secret create restic ?", password);
+            ok("secret create s3 ?", keys);
+            return ok(
+                "volume repository add cloud ? --password-secret restic --keys-secret s3", BUCKET);
+          });
       project.providePython();
       prepared.get();
     }

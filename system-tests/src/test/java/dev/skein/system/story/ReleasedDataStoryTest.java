@@ -285,9 +285,8 @@ final class ReleasedDataStoryTest {
         () ->
             Optional.of(
                     Tasks.ids(Tasks.running(manager, service)).stream()
-                        .filter(
-                            id ->
-                                !recorded.contains("task/" + service + "/" + id + " is an object"))
+                        .filter(id ->
+                            !recorded.contains("task/" + service + "/" + id + " is an object"))
                         .toList())
                 .filter(ids -> ids.size() == count));
   }

@@ -230,11 +230,10 @@ final class StateAtRestStoryTest {
     return DataFiles.named(data.resolve("raft"), "snapshot").stream()
         .filter(file -> !file.toString().endsWith(".md5"))
         .max(
-            java.util.Comparator.comparingLong(
-                file -> {
-                  var name = file.getFileName().toString();
-                  return Long.parseLong(name.substring(name.lastIndexOf('_') + 1));
-                }))
+            java.util.Comparator.comparingLong(file -> {
+              var name = file.getFileName().toString();
+              return Long.parseLong(name.substring(name.lastIndexOf('_') + 1));
+            }))
         .orElseThrow();
   }
 }

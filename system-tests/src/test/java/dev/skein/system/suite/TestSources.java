@@ -114,10 +114,8 @@ final class TestSources {
       return name.endsWith("Test");
     }
     return topLevel.stream()
-        .filter(
-            outer ->
-                only(ClassTree.class, outer.getMembers())
-                    .anyMatch(nested -> runsStory(nested, name)))
+        .filter(outer ->
+            only(ClassTree.class, outer.getMembers()).anyMatch(nested -> runsStory(nested, name)))
         .anyMatch(this::runsInCi);
   }
 

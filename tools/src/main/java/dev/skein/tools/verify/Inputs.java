@@ -21,8 +21,8 @@ import java.util.TreeSet;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 
-/// The files of a checkout at one moment, and the keys of parts that follow from them. A key has
-/// no path of the checkout and no time in it, so another clone computes the same key.
+/// The files of a checkout at one moment, and the keys of parts that follow from them. A key has no
+/// path of the checkout and no time in it, so another clone computes the same key.
 final class Inputs {
   /// The input that stands for the versions of the external programs.
   static final String PROGRAMS = "PROGRAMS";

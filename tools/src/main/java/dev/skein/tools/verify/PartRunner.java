@@ -12,8 +12,8 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.concurrent.TimeUnit;
 
-/// Runs the command of a part in its own session, and removes what the command leaves. The parts
-/// of a plain `./verify` see only the programs of a minimal Linux.
+/// Runs the command of a part in its own session, and removes what the command leaves. The parts of
+/// a plain `./verify` see only the programs of a minimal Linux.
 ///
 /// The part's directory has its `log`, and the file `unswept` until `tools/sweep` has succeeded.
 final class PartRunner {

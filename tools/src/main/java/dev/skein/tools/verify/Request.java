@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 ///
 /// @param run `fast`, `quick`, `full`, `candidate`, `release` or `only`
 /// @param subject the module of `quick`, the tests of `only`, globs for the names of parts, or
-///     empty
+///   empty
 record Request(String run, String subject) {
   private static final String FULL =
       "the slow tests, the tests that need root or other programs, most stories, and the short"

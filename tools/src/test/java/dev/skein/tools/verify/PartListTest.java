@@ -101,14 +101,10 @@ class PartListTest {
     assertThat(inputs.matches("system-tests/released/*/stories.txt"))
         .isNotEmpty()
         .map(file -> Path.of(file).getName(2).toString())
-        .allSatisfy(
-            each ->
-                assertThat(names)
-                    .contains(
-                        "mixed-" + each,
-                        "replay-1-" + each,
-                        "replay-2-" + each,
-                        "replay-3-" + each));
+        .allSatisfy(each ->
+            assertThat(names)
+                .contains(
+                    "mixed-" + each, "replay-1-" + each, "replay-2-" + each, "replay-3-" + each));
     assertThat(inputs.matches("**/system/parser/*PropertyTest.java"))
         .isNotEmpty()
         .map(file -> file.replaceFirst(".*/(\\w+)PropertyTest.java", "fuzz-$1"))
@@ -145,11 +141,10 @@ class PartListTest {
   @Test
   void onlyThePartsThatReadTheManualDependOnIt() {
     assertThat(of("release"))
-        .filteredOn(
-            part ->
-                part.inputs().stream()
-                    .flatMap(glob -> inputs.matches(glob).stream())
-                    .anyMatch(file -> file.endsWith(".md")))
+        .filteredOn(part ->
+            part.inputs().stream()
+                .flatMap(glob -> inputs.matches(glob).stream())
+                .anyMatch(file -> file.endsWith(".md")))
         .map(Part::name)
         .containsExactlyInAnyOrder(
             "manual-pages",

@@ -157,15 +157,14 @@ public final class Agent implements AutoCloseable {
     var effects =
         core.recover(known.values(), running, memory.networks(), config.clock().instant());
     // Queued until start(): the owner may not be ready for these effects yet.
-    post(
-        () -> {
-          perform(effects);
-          runner.watchAdopted();
-          if (memory.managers().getAddrsCount() > 0) {
-            hooks.logSettings.accept(memory.managers().getLogs());
-          }
-          recovered.complete(null);
-        });
+    post(() -> {
+      perform(effects);
+      runner.watchAdopted();
+      if (memory.managers().getAddrsCount() > 0) {
+        hooks.logSettings.accept(memory.managers().getLogs());
+      }
+      recovered.complete(null);
+    });
   }
 
   /// Set the hooks before [#start].
@@ -186,13 +185,12 @@ public final class Agent implements AutoCloseable {
 
   /// Sends the node's new description to the managers.
   public void describe(NodeDescription changed) {
-    post(
-        () -> {
-          if (!changed.equals(description)) {
-            description = changed;
-            events.add(new AgentEvent.Described(changed));
-          }
-        });
+    post(() -> {
+      if (!changed.equals(description)) {
+        description = changed;
+        events.add(new AgentEvent.Described(changed));
+      }
+    });
   }
 
   /// Reports that this node's mesh has no connection left to a draining endpoint.
@@ -282,11 +280,10 @@ public final class Agent implements AutoCloseable {
   }
 
   private void stop(AgentEvent how) {
-    post(
-        () -> {
-          stopping = true;
-          events.add(how);
-        });
+    post(() -> {
+      stopping = true;
+      events.add(how);
+    });
   }
 
   private static boolean await(CompletableFuture<Void> done, Duration limit)
@@ -539,11 +536,10 @@ public final class Agent implements AutoCloseable {
   /// Ends the session in order, then the agent's threads. Tasks and their journal entries stay.
   @Override
   public void close() {
-    post(
-        () -> {
-          closed = true;
-          link.session().ifPresent(ManagerSession::close);
-        });
+    post(() -> {
+      closed = true;
+      link.session().ifPresent(ManagerSession::close);
+    });
     try {
       loop.join();
       link.stop();

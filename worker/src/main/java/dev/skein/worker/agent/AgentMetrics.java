@@ -77,13 +77,12 @@ public final class AgentMetrics {
     metrics.counter(
         "skein_task_starts_total", "Tasks that reached the running state.", starts.sum());
     ends.report(metrics, "skein_task_ends_total", "Tasks that terminated.");
-    phases.forEach(
-        (phase, latency) ->
-            metrics.histogram(
-                "skein_task_start_duration_seconds",
-                "Duration of each completed task startup phase.",
-                latency,
-                "phase",
-                phase));
+    phases.forEach((phase, latency) ->
+        metrics.histogram(
+            "skein_task_start_duration_seconds",
+            "Duration of each completed task startup phase.",
+            latency,
+            "phase",
+            phase));
   }
 }

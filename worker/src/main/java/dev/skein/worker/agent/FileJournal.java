@@ -27,15 +27,15 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A journal in a directory: one small file for each task, and one each for the mesh table,
-/// the networks and the managers.
+/// A journal in a directory: one small file for each task, and one each for the mesh table, the
+/// networks and the managers.
 ///
 /// One virtual thread writes. Only the latest unwritten version of a file is kept, so the number of
 /// tasks bounds memory. The managers' addresses survive a power failure, because the node can't
-/// find its cluster without them. So does a table with routes, which lead to other nodes' tasks.
-/// So does the order to stop a task, which the node might otherwise start again. A power failure
-/// may cost the last seconds of the rest. A damaged file is set aside with a warning. A failed
-/// write is retried until the journal closes.
+/// find its cluster without them. So does a table with routes, which lead to other nodes' tasks. So
+/// does the order to stop a task, which the node might otherwise start again. A power failure may
+/// cost the last seconds of the rest. A damaged file is set aside with a warning. A failed write is
+/// retried until the journal closes.
 public final class FileJournal implements AgentJournal {
 
   private static final Logger LOG = LoggerFactory.getLogger(FileJournal.class);

@@ -149,24 +149,22 @@ final class SessionKeeper {
       if (message.hasHeartbeat()) {
         slack = Duration.ofMillis(message.getHeartbeat().getSlackMillis());
       }
-      agent.execute(
-          () -> {
-            var open = own;
-            if (open != null && open == session) {
-              answered = open;
-              listener.received(message, open);
-              open.taken();
-            }
-          });
+      agent.execute(() -> {
+        var open = own;
+        if (open != null && open == session) {
+          answered = open;
+          listener.received(message, open);
+          open.taken();
+        }
+      });
     }
 
     private void ended(Status status, Metadata trailers) {
-      agent.execute(
-          () -> {
-            if (own == session) {
-              disconnected(status, trailers.get(ManagerSession.LEADER));
-            }
-          });
+      agent.execute(() -> {
+        if (own == session) {
+          disconnected(status, trailers.get(ManagerSession.LEADER));
+        }
+      });
     }
   }
 

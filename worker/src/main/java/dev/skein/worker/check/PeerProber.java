@@ -112,17 +112,16 @@ public final class PeerProber implements AutoCloseable {
   private void publish() {
     var bad = new HashSet<InetAddress>();
     var checks = NodeChecks.newBuilder();
-    peers.forEach(
-        (address, peer) -> {
-          if (peer.history.verdict() != ProbeHistory.Verdict.FINE) {
-            bad.add(address);
-          }
-          switch (peer.history.reported()) {
-            case SILENT -> checks.addSilentPeers(address.getHostAddress());
-            case LOSSY -> checks.addLossyPeers(address.getHostAddress());
-            case FINE -> {}
-          }
-        });
+    peers.forEach((address, peer) -> {
+      if (peer.history.verdict() != ProbeHistory.Verdict.FINE) {
+        bad.add(address);
+      }
+      switch (peer.history.reported()) {
+        case SILENT -> checks.addSilentPeers(address.getHostAddress());
+        case LOSSY -> checks.addLossyPeers(address.getHostAddress());
+        case FINE -> {}
+      }
+    });
     if (!bad.equals(avoided)) {
       avoided = Set.copyOf(bad);
       LOG.info(

@@ -73,10 +73,9 @@ final class BridgeNetworks {
   /// By name, or by an id or its beginning.
   synchronized Optional<Network> find(String ref) {
     return networks.values().stream()
-        .filter(
-            network ->
-                network.getSpec().getName().equals(ref)
-                    || (ref.length() >= PREFIX_CHARS_MIN && network.getId().startsWith(ref)))
+        .filter(network ->
+            network.getSpec().getName().equals(ref)
+                || (ref.length() >= PREFIX_CHARS_MIN && network.getId().startsWith(ref)))
         .findFirst();
   }
 
@@ -153,16 +152,15 @@ final class BridgeNetworks {
     if (network == null) {
       throw BlockingCalls.notFound("network " + id + " not found");
     }
-    leases.forEach(
-        (container, held) -> {
-          if (held.containsKey(id)) {
-            throw Status.PERMISSION_DENIED
-                .withDescription(
-                    "network %s has active endpoints: stop or disconnect container %s first"
-                        .formatted(network.getSpec().getName(), Networks.shortId(container)))
-                .asRuntimeException();
-          }
-        });
+    leases.forEach((container, held) -> {
+      if (held.containsKey(id)) {
+        throw Status.PERMISSION_DENIED
+            .withDescription(
+                "network %s has active endpoints: stop or disconnect container %s first"
+                    .formatted(network.getSpec().getName(), Networks.shortId(container)))
+            .asRuntimeException();
+      }
+    });
     Files.deleteIfExists(directory.resolve(id));
     networks.remove(id);
   }

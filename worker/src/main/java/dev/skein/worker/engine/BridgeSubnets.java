@@ -82,16 +82,14 @@ final class BridgeSubnets {
       var subnet = new Subnet(config);
       var address =
           fixed(subnet, asked)
-              .or(
-                  () ->
-                      IntStream.range(0, subnet.size())
-                          .mapToObj(subnet::address)
-                          .filter(each -> each != null && !taken.contains(each))
-                          .findFirst())
-              .orElseThrow(
-                  () ->
-                      new IllegalArgumentException(
-                          "network %s has no free address in %s".formatted(name, subnet)));
+              .or(() ->
+                  IntStream.range(0, subnet.size())
+                      .mapToObj(subnet::address)
+                      .filter(each -> each != null && !taken.contains(each))
+                      .findFirst())
+              .orElseThrow(() ->
+                  new IllegalArgumentException(
+                      "network %s has no free address in %s".formatted(name, subnet)));
       require(
           !taken.contains(address),
           "another container has the address %s in network %s"

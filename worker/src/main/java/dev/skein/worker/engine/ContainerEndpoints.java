@@ -85,10 +85,8 @@ final class ContainerEndpoints {
 
   private static Optional<String> key(NetworkSettings settings, String network) {
     return settings.getNetworksMap().keySet().stream()
-        .filter(
-            key ->
-                key.equals(network)
-                    || settings.getNetworksOrThrow(key).getNetworkId().equals(network))
+        .filter(key ->
+            key.equals(network) || settings.getNetworksOrThrow(key).getNetworkId().equals(network))
         .findFirst();
   }
 
@@ -219,23 +217,22 @@ final class ContainerEndpoints {
         NetworkSettings.newBuilder().putAllPorts(ContainerInfos.bindings(attached.ports()));
     wanted
         .getNetworksMap()
-        .forEach(
-            (network, plain) -> {
-              var endpoint = plain.toBuilder().setNetworkId(network);
-              var attachment = given.get(network);
-              if (attachment != null) {
-                endpoint.setNetworkId(attachment.getNetworkId());
-                attachment.getAddressesList().forEach(address -> setAddress(endpoint, address));
-              } else if (network.equals(Networks.BRIDGE) && !attached.addresses().isEmpty()) {
-                endpoint.setIpAddress(attached.addresses().getLast()).setIpPrefixLen(Integer.SIZE);
-                settings.setIpAddress(endpoint.getIpAddress()).setIpPrefixLen(Integer.SIZE);
-              }
-              var name = requireNonNullElse(names.apply(endpoint.getNetworkId()), network);
-              if (!name.equals(network)) {
-                endpoint.setTarget(network);
-              }
-              settings.putNetworks(name, endpoint.build());
-            });
+        .forEach((network, plain) -> {
+          var endpoint = plain.toBuilder().setNetworkId(network);
+          var attachment = given.get(network);
+          if (attachment != null) {
+            endpoint.setNetworkId(attachment.getNetworkId());
+            attachment.getAddressesList().forEach(address -> setAddress(endpoint, address));
+          } else if (network.equals(Networks.BRIDGE) && !attached.addresses().isEmpty()) {
+            endpoint.setIpAddress(attached.addresses().getLast()).setIpPrefixLen(Integer.SIZE);
+            settings.setIpAddress(endpoint.getIpAddress()).setIpPrefixLen(Integer.SIZE);
+          }
+          var name = requireNonNullElse(names.apply(endpoint.getNetworkId()), network);
+          if (!name.equals(network)) {
+            endpoint.setTarget(network);
+          }
+          settings.putNetworks(name, endpoint.build());
+        });
     return settings.build();
   }
 

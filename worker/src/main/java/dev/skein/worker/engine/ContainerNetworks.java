@@ -110,9 +110,8 @@ public final class ContainerNetworks {
           () ->
               answers.stream()
                   .map(ContainerAttachment::getRequest)
-                  .noneMatch(
-                      each ->
-                          each.getContainerId().equals(id) && !targets.contains(each.getTarget())));
+                  .noneMatch(each ->
+                      each.getContainerId().equals(id) && !targets.contains(each.getTarget())));
     } catch (IOException e) {
       LOG.info("the managers free the addresses of container {} once they hear of it", id);
     } catch (InterruptedException e) {
@@ -170,10 +169,9 @@ public final class ContainerNetworks {
 
   private Optional<ContainerAttachment> answer(ContainerNetwork request) {
     return answers.stream()
-        .filter(
-            answer ->
-                answer.getRequest().getContainerId().equals(request.getContainerId())
-                    && answer.getRequest().getTarget().equals(request.getTarget()))
+        .filter(answer ->
+            answer.getRequest().getContainerId().equals(request.getContainerId())
+                && answer.getRequest().getTarget().equals(request.getTarget()))
         .findFirst();
   }
 

@@ -186,27 +186,24 @@ final class DockerRunOptions {
   /// Ports of the node; a published port of 0 asks for any.
   static List<PortConfig> ports(Map<String, PortBindings> bindings) {
     var ports = new ArrayList<PortConfig>();
-    bindings.forEach(
-        (target, published) -> {
-          var port = PORT.matcher(target);
-          require(
-              port.matches(),
-              "invalid port " + target + ": expected NUMBER/tcp, NUMBER/udp or NUMBER/sctp");
-          for (var binding : published.getElementsList()) {
-            ports.add(
-                PortConfig.newBuilder()
-                    .setPublishMode(PublishMode.PUBLISH_MODE_HOST)
-                    .setProtocol(
-                        port.group(2) == null
-                            ? Protocol.PROTOCOL_TCP
-                            : Ports.protocol(port.group(2)))
-                    .setHostAddr(hostAddress(binding.getHostIp()))
-                    .setTargetPort(portNumber(port.group(1), 1))
-                    .setPublishedPort(
-                        binding.getHostPort().isEmpty() ? 0 : portNumber(binding.getHostPort(), 0))
-                    .build());
-          }
-        });
+    bindings.forEach((target, published) -> {
+      var port = PORT.matcher(target);
+      require(
+          port.matches(),
+          "invalid port " + target + ": expected NUMBER/tcp, NUMBER/udp or NUMBER/sctp");
+      for (var binding : published.getElementsList()) {
+        ports.add(
+            PortConfig.newBuilder()
+                .setPublishMode(PublishMode.PUBLISH_MODE_HOST)
+                .setProtocol(
+                    port.group(2) == null ? Protocol.PROTOCOL_TCP : Ports.protocol(port.group(2)))
+                .setHostAddr(hostAddress(binding.getHostIp()))
+                .setTargetPort(portNumber(port.group(1), 1))
+                .setPublishedPort(
+                    binding.getHostPort().isEmpty() ? 0 : portNumber(binding.getHostPort(), 0))
+                .build());
+      }
+    });
     require(ports.size() <= PORTS_MAX, "a container can publish at most " + PORTS_MAX + " ports");
     return ports;
   }

@@ -191,9 +191,8 @@ final class OneOffContainers {
     // The image's volumes become the container's own, which have lasting names.
     whole.getMountsList().stream()
         .filter(DockerRunMounts::isUnnamed)
-        .forEach(
-            mount ->
-                info.getConfigBuilder().putVolumes(mount.getTarget(), Empty.getDefaultInstance()));
+        .forEach(mount ->
+            info.getConfigBuilder().putVolumes(mount.getTarget(), Empty.getDefaultInstance()));
     add(
         ContainerInfos.completed(
                 info, access.complete(DockerRunOptions.task(info.build()), info.getImage()))

@@ -150,19 +150,18 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
     var requests = new LinkedHashMap<String, ContainerNetwork>();
     settings
         .getNetworksMap()
-        .forEach(
-            (network, endpoint) -> {
-              if (!Networks.isLocal(network) && bridges.of(network, endpoint).isEmpty()) {
-                requests.put(
-                    network,
-                    ContainerNetwork.newBuilder()
-                        .setContainerId(container.getId())
-                        .setTarget(endpoint.getTarget().isEmpty() ? network : endpoint.getTarget())
-                        .addNames(container.getName().substring(1))
-                        .addAllNames(endpoint.getAliasesList())
-                        .build());
-              }
-            });
+        .forEach((network, endpoint) -> {
+          if (!Networks.isLocal(network) && bridges.of(network, endpoint).isEmpty()) {
+            requests.put(
+                network,
+                ContainerNetwork.newBuilder()
+                    .setContainerId(container.getId())
+                    .setTarget(endpoint.getTarget().isEmpty() ? network : endpoint.getTarget())
+                    .addNames(container.getName().substring(1))
+                    .addAllNames(endpoint.getAliasesList())
+                    .build());
+          }
+        });
     return requests;
   }
 }

@@ -216,11 +216,10 @@ final class OneOffRuns {
     delays.put(id, delay);
     restarts.put(
         id,
-        Thread.startVirtualThread(
-            () -> {
-              Wait.pauseUninterruptibly(delay);
-              change(id, this::restart);
-            }));
+        Thread.startVirtualThread(() -> {
+          Wait.pauseUninterruptibly(delay);
+          change(id, this::restart);
+        }));
   }
 
   /// A start that fails is tried again: after a boot, the managers or a mount may come late.

@@ -69,11 +69,10 @@ public final class BlockingCalls {
     var sink = new PacedSink<>((ServerCallStreamObserver<T>) caller);
     var thread = Thread.ofVirtual().name("local-stream").unstarted(() -> sink.fill(producer));
     sink.call.setOnReadyHandler(sink::wake);
-    sink.call.setOnCancelHandler(
-        () -> {
-          thread.interrupt();
-          sink.wake();
-        });
+    sink.call.setOnCancelHandler(() -> {
+      thread.interrupt();
+      sink.wake();
+    });
     thread.start();
   }
 

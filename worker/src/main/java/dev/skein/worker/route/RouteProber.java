@@ -76,12 +76,11 @@ public final class RouteProber implements AutoCloseable {
         }
       }
     }
-    watches.forEach(
-        (watch, thread) -> {
-          if (!wanted.contains(watch)) {
-            thread.interrupt();
-          }
-        });
+    watches.forEach((watch, thread) -> {
+      if (!wanted.contains(watch)) {
+        thread.interrupt();
+      }
+    });
     watches.keySet().retainAll(wanted);
     for (var watch : wanted) {
       watches.computeIfAbsent(

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /// @param pid the main process
 /// @param startedAt when it was started
 /// @param exit completes when the task has no process left, on a thread of the runtime, so do not
-///     block in its callbacks
+///   block in its callbacks
 /// @param vm null unless it is a virtual machine
 public record RunningTask(
     TaskSpec spec,

@@ -8,10 +8,10 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param code 0 to 255; 128 + n when signal n ended it, and [#LOST_CODE] when it is unknown
 /// @param signal the signal that ended it, or null. A program that itself exits with more than 128
-///     looks the same, because shells report both in one way
+///   looks the same, because shells report both in one way
 /// @param oomKilled whether the kernel killed one of its processes for lack of memory
 /// @param lost whether the code is unknown because the task's supervisor was killed or the node
-///     restarted
+///   restarted
 /// @param at when it ended, or when the loss was noticed
 /// @param message for the user
 public record TaskExit(

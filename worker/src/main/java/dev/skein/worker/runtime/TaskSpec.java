@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// @param id the task's id: 1 to 64 characters of `A-Za-z0-9_.-`, not starting with a dot or dash
 /// @param command the program and its arguments, never interpreted by a shell
 /// @param env the environment in order. The process also gets a small base (`PATH`, `HOME`, `LANG`)
-///     that this may override, and no variable of the daemon's own
+///   that this may override, and no variable of the daemon's own
 /// @param workdir an absolute directory, or null for a private one that is removed with the task
 /// @param user `name`, `uid`, `name:group` or `uid:gid`, or null for the daemon's own user
 /// @param stopSignal asks the task to end

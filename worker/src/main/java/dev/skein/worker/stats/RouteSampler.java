@@ -31,11 +31,10 @@ final class RouteSampler {
     }
     last = seen;
     return routes.stream()
-        .filter(
-            each ->
-                each.getAnswers() > 0
-                    || each.getFailuresCount() > 0
-                    || each.getEjectedTaskIdsCount() > 0)
+        .filter(each ->
+            each.getAnswers() > 0
+                || each.getFailuresCount() > 0
+                || each.getEjectedTaskIdsCount() > 0)
         .sorted(
             Comparator.comparingInt(RouteTraffic::getEjectedTaskIdsCount)
                 .thenComparingLong(RouteTraffic::getErrors)

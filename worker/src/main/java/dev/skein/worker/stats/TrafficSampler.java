@@ -33,11 +33,10 @@ final class TrafficSampler {
     last = sums(mesh, http);
     // A new port or route counts from 0.
     return last.entrySet().stream()
-        .map(
-            each ->
-                rates(before.getOrDefault(each.getKey(), new Sums()), each.getValue(), seconds)
-                    .setServiceId(each.getKey())
-                    .build())
+        .map(each ->
+            rates(before.getOrDefault(each.getKey(), new Sums()), each.getValue(), seconds)
+                .setServiceId(each.getKey())
+                .build())
         .toList();
   }
 

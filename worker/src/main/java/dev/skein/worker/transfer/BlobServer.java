@@ -112,12 +112,11 @@ final class BlobServer implements AutoCloseable {
         Wait.pauseUninterruptibly(listener.isClosed() ? Duration.ZERO : TICK);
       }
       // A write has no timeout of its own.
-      deadlines.forEach(
-          (socket, deadline) -> {
-            if (now() - deadline > 0) {
-              PeerConnections.closeQuietly(socket);
-            }
-          });
+      deadlines.forEach((socket, deadline) -> {
+        if (now() - deadline > 0) {
+          PeerConnections.closeQuietly(socket);
+        }
+      });
     }
     deadlines.keySet().forEach(PeerConnections::closeQuietly);
   }

@@ -78,11 +78,10 @@ public final class ImageReplicator {
   public void fetch(List<Blob> blobs) throws IOException {
     // Decrypting and hashing would occupy the carrier of a virtual thread for seconds.
     var work =
-        new FutureTask<>(
-            () -> {
-              copy("the image", blobs);
-              return blobs;
-            });
+        new FutureTask<>(() -> {
+          copy("the image", blobs);
+          return blobs;
+        });
     Thread.ofPlatform().daemon().name("transfer-receiver").start(work);
     try {
       work.get();

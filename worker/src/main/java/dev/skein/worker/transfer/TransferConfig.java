@@ -7,7 +7,7 @@ import java.util.function.LongSupplier;
 /// The settings and dependencies of a node's transfers.
 ///
 /// @param address where the node listens once it has blobs; if the port is taken, it uses a free
-///     one
+///   one
 /// @param bytesPerSecond limits all that the node sends; 0 for no limit
 /// @param wallClock the clock that dates files
 /// @param nanoTime a monotonic clock in nanoseconds

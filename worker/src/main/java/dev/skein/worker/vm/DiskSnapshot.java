@@ -159,18 +159,17 @@ final class DiskSnapshot implements AutoCloseable {
     open();
     var qemuImg = new QemuImg(watch);
     var toCopy = new HashMap<Disk, Instant>();
-    turn.run(
-        () -> {
-          instant = clock.instant();
-          for (var disk : disks) {
-            if (disk.isLayer()) {
-              qemuImg.snapshot(disk.part.kept.disk(disk.name), name);
-            } else if (!disk.cloned()) {
-              toCopy.put(disk, disk.file.stat().mtime());
-            }
-          }
-          copySmallFiles();
-        });
+    turn.run(() -> {
+      instant = clock.instant();
+      for (var disk : disks) {
+        if (disk.isLayer()) {
+          qemuImg.snapshot(disk.part.kept.disk(disk.name), name);
+        } else if (!disk.cloned()) {
+          toCopy.put(disk, disk.file.stat().mtime());
+        }
+      }
+      copySmallFiles();
+    });
     for (var copy : toCopy.entrySet()) {
       var disk = copy.getKey();
       var source = new QemuImg.Source(VmDiskFiles.shared(disk.file.path()), "raw", "", null);

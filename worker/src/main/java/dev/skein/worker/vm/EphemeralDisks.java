@@ -41,10 +41,9 @@ record EphemeralDisks(DiscardedDisks disks, VmImages images) {
   private static boolean isWritten(RunningVm vm, Path layers) {
     return vm.disks().stream()
         .filter(disk -> disk.layer() && disk.volume().isEmpty())
-        .anyMatch(
-            disk ->
-                layers.resolve(disk.file()).toFile().length()
-                    > DiskHeader.emptyLayer(disk.bytes()).length);
+        .anyMatch(disk ->
+            layers.resolve(disk.file()).toFile().length()
+                > DiskHeader.emptyLayer(disk.bytes()).length);
   }
 
   /// The instance of an adopted disk, or "".

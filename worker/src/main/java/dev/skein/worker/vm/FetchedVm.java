@@ -75,8 +75,7 @@ public final class FetchedVm implements Fetched {
     }
   }
 
-  /// Starts a QEMU that waits for a migration, and is held. It is no task until
-  /// [VmRuntime#admit].
+  /// Starts a QEMU that waits for a migration, and is held. It is no task until [VmRuntime#admit].
   ///
   /// @param spec with the hardware that the VM has
   public RunningVm receive(TaskSpec spec, StartResources given, IncomingVm arrival)

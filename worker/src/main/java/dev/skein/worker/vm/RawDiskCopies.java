@@ -37,14 +37,13 @@ final class RawDiskCopies implements AutoCloseable {
     prefix = PREFIX + tag;
     endListening =
         vm.qmp()
-            .listen(
-                event -> {
-                  if (event.get("event").getAsString().equals("BLOCK_JOB_COMPLETED")) {
-                    var data = event.getAsJsonObject("data");
-                    var error = data.has("error") ? data.get("error").getAsString() : "";
-                    ends.put(data.get("device").getAsString(), error);
-                  }
-                });
+            .listen(event -> {
+              if (event.get("event").getAsString().equals("BLOCK_JOB_COMPLETED")) {
+                var data = event.getAsJsonObject("data");
+                var error = data.has("error") ? data.get("error").getAsString() : "";
+                ends.put(data.get("device").getAsString(), error);
+              }
+            });
   }
 
   /// Returns the action of a transaction that begins the copy.
@@ -98,12 +97,11 @@ final class RawDiskCopies implements AutoCloseable {
   /// Ends the copies with these names, and deletes their files in the exchange directory.
   static void remove(RunningVm vm, Predicate<String> names) throws IOException {
     try (var exchange = PathHandle.open(vm.exchange())) {
-      exchange.list(
-          name -> {
-            if (names.test(name)) {
-              Files.deleteIfExists(exchange.path().resolve(name));
-            }
-          });
+      exchange.list(name -> {
+        if (names.test(name)) {
+          Files.deleteIfExists(exchange.path().resolve(name));
+        }
+      });
     }
     if (!Wait.upTo(CANCEL_LIMIT).uninterruptibly().until(new BlockJobs(vm, names)::remove)) {
       throw new IOException("QEMU has not ended the copy of a disk yet");

@@ -200,14 +200,13 @@ public final class RunningVm {
         if (closed) {
           present.close();
         }
-        present.listen(
-            event -> {
-              switch (event.get("event").getAsString()) {
-                case "STOP" -> attendLater();
-                case "RESET" -> reset.run();
-                default -> {}
-              }
-            });
+        present.listen(event -> {
+          switch (event.get("event").getAsString()) {
+            case "STOP" -> attendLater();
+            case "RESET" -> reset.run();
+            default -> {}
+          }
+        });
       }
       return present;
     }
@@ -235,12 +234,11 @@ public final class RunningVm {
 
   FileSystemFreeze fileSystems(InstantSource clock) {
     // The monitor's lock may be held while QEMU is frozen.
-    return fileSystems.updateAndGet(
-        present ->
-            present != null
-                ? present
-                : new FileSystemFreeze(
-                    directory.frozen(), socket(AGENT), () -> guest(clock), this::isAttended));
+    return fileSystems.updateAndGet(present ->
+        present != null
+            ? present
+            : new FileSystemFreeze(
+                directory.frozen(), socket(AGENT), () -> guest(clock), this::isAttended));
   }
 
   private boolean hasAgent() throws IOException {
@@ -363,12 +361,11 @@ public final class RunningVm {
     var over = process.exit().thenApply(_ -> false);
     var _ =
         over.completeOnTimeout(true, grace.toNanos(), TimeUnit.NANOSECONDS)
-            .thenAccept(
-                late -> {
-                  if (late) {
-                    quit("the guest did not power off within its grace period");
-                  }
-                });
+            .thenAccept(late -> {
+              if (late) {
+                quit("the guest did not power off within its grace period");
+              }
+            });
     Thread.ofVirtual().name("machine-stop").start(() -> press(over));
     return killed.thenCompose(_ -> exit);
   }

@@ -170,11 +170,10 @@ final class VmExporter {
     var positions = export.getIdentity().getDrivesMap();
     var ordered = new ArrayList<>(disks);
     ordered.sort(
-        Comparator.comparingInt(
-            disk ->
-                disk.base != null
-                    ? -1
-                    : positions.getOrDefault(Vms.DISK_TARGET + disk.name, Integer.MAX_VALUE)));
+        Comparator.comparingInt(disk ->
+            disk.base != null
+                ? -1
+                : positions.getOrDefault(Vms.DISK_TARGET + disk.name, Integer.MAX_VALUE)));
     var files = new ArrayList<Path>();
     for (var disk : ordered) {
       var from = source(disk, KeptInstant.of(instant, disk.volume));

@@ -119,14 +119,13 @@ final class VmLifecycle {
   }
 
   private void watch(RunningVm vm) {
-    vm.onEnd(
-        () -> {
-          try {
-            retire(vm.id());
-          } catch (IOException e) {
-            LOG.warn("machine {} is cleaned up when it is removed: {}", vm.id(), e.getMessage());
-          }
-        });
+    vm.onEnd(() -> {
+      try {
+        retire(vm.id());
+      } catch (IOException e) {
+        LOG.warn("machine {} is cleaned up when it is removed: {}", vm.id(), e.getMessage());
+      }
+    });
   }
 
   /// Frees the resources of a running VM. Its volumes stay held until the VM is removed.

@@ -142,12 +142,11 @@ final class VmSlots {
       throws RuntimeRejection {
     var places = new HashMap<String, Integer>();
     new TreeMap<>(known)
-        .forEach(
-            (name, place) -> {
-              if (usable.contains(place) && !places.containsValue(place)) {
-                places.put(name, place);
-              }
-            });
+        .forEach((name, place) -> {
+          if (usable.contains(place) && !places.containsValue(place)) {
+            places.put(name, place);
+          }
+        });
     for (var name : wanted) {
       if (!places.containsKey(name)) {
         var taken = wanted.stream().filter(places::containsKey).map(places::get).toList();

@@ -198,15 +198,14 @@ final class AgentCoreTest {
     assignments(Assignments.Type.TYPE_COMPLETE, 0, task("t1"));
 
     assertThat(effects)
-        .anySatisfy(
-            effect ->
-                assertThat(effect)
-                    .isInstanceOfSatisfying(
-                        AgentEffect.Run.class,
-                        run -> {
-                          assertThat(run.task().id()).isEqualTo("t2");
-                          assertThat(run.effect()).isEqualTo(TaskEffect.STOP);
-                        }));
+        .anySatisfy(effect ->
+            assertThat(effect)
+                .isInstanceOfSatisfying(
+                    AgentEffect.Run.class,
+                    run -> {
+                      assertThat(run.task().id()).isEqualTo("t2");
+                      assertThat(run.effect()).isEqualTo(TaskEffect.STOP);
+                    }));
     assertThat(stateOf("t1")).isEqualTo(TASK_STATE_RUNNING);
   }
 

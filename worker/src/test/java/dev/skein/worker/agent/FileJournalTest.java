@@ -71,12 +71,11 @@ final class FileJournalTest {
     assertThat(memory.managers()).isEqualTo(MANAGERS);
     assertThat(memory.tasks())
         .singleElement()
-        .satisfies(
-            known -> {
-              assertThat(known.status()).isEqualTo(task().status());
-              assertThat(known.spec()).isEqualTo(task().spec());
-              assertThat(known.desired()).isEqualTo(TASK_STATE_RUNNING);
-            });
+        .satisfies(known -> {
+          assertThat(known.status()).isEqualTo(task().status());
+          assertThat(known.spec()).isEqualTo(task().spec());
+          assertThat(known.desired()).isEqualTo(TASK_STATE_RUNNING);
+        });
   }
 
   @Test

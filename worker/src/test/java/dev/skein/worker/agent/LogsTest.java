@@ -359,11 +359,10 @@ final class LogsTest {
     assertThat(client.end().isOk()).isTrue();
     assertThat(client.texts()).containsExactlyInAnyOrder("out of t1", "err", "out of t2", "err");
     assertThat(client.lines)
-        .allSatisfy(
-            line -> {
-              assertThat(line.getServiceId()).isEqualTo("s1");
-              assertThat(line.getNodeId()).isEqualTo(line.getTaskId().replace('t', 'w'));
-            });
+        .allSatisfy(line -> {
+          assertThat(line.getServiceId()).isEqualTo("s1");
+          assertThat(line.getNodeId()).isEqualTo(line.getTaskId().replace('t', 'w'));
+        });
   }
 
   @Test
@@ -422,9 +421,8 @@ final class LogsTest {
 
     for (var client : List.of(all, follower)) {
       var joined = new StringBuilder();
-      client.lines.forEach(
-          part ->
-              joined.append(part.getLine().toStringUtf8()).append(part.getPartial() ? "" : "\n"));
+      client.lines.forEach(part ->
+          joined.append(part.getLine().toStringUtf8()).append(part.getPartial() ? "" : "\n"));
       assertThat(joined.toString().lines())
           .hasSize(12)
           .allMatch(it -> it.matches("(.)\\1{199999}"));

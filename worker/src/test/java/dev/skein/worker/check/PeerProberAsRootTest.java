@@ -99,11 +99,10 @@ class PeerProberAsRootTest {
   private static void rounds(Namespace node, PeerProber prober, int count) throws Exception {
     for (var round = 0; round < count; round++) {
       Wait.sleep(PeerProber.PERIOD);
-      node.call(
-          () -> {
-            prober.round(PEERS, Map.of());
-            return prober;
-          });
+      node.call(() -> {
+        prober.round(PEERS, Map.of());
+        return prober;
+      });
     }
   }
 }

@@ -52,12 +52,11 @@ class DebugSessionTest {
     Session(ExecRun run, Duration pullLimit) {
       session = new DebugSession(lab.runtime(), run, pullLimit, InstantSource.system());
       code =
-          new FutureTask<>(
-              () -> {
-                try (session) {
-                  return session.carry(this::append);
-                }
-              });
+          new FutureTask<>(() -> {
+            try (session) {
+              return session.carry(this::append);
+            }
+          });
       Thread.ofVirtual().start(code);
     }
 

@@ -36,14 +36,13 @@ final class ForwardedConnectionTest {
           var session = new CommandSession(connection, false, InstantSource.system());
           accepted.add(server.accept());
           var _ =
-              threads.submit(
-                  () -> {
-                    try (session) {
-                      return session.carry(out -> responses.add(out.getStdout().toStringUtf8()));
-                    } finally {
-                      abandoned.countDown();
-                    }
-                  });
+              threads.submit(() -> {
+                try (session) {
+                  return session.carry(out -> responses.add(out.getStdout().toStringUtf8()));
+                } finally {
+                  abandoned.countDown();
+                }
+              });
           if (i > 0) {
             session.endInput();
           }

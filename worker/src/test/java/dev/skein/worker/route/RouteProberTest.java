@@ -74,19 +74,18 @@ class RouteProberTest {
   private int serve(ServerSocket server, String answer) {
     open.add(server);
     Thread.ofVirtual()
-        .start(
-            () -> {
-              while (!server.isClosed()) {
-                try (var client = server.accept()) {
-                  var bytes = new byte[4096];
-                  var count = Math.max(0, client.getInputStream().read(bytes));
-                  requests.add(new String(bytes, 0, count, ISO_8859_1));
-                  client.getOutputStream().write(answer.getBytes(ISO_8859_1));
-                } catch (IOException e) {
-                  // A handshake has failed, or the test is over.
-                }
-              }
-            });
+        .start(() -> {
+          while (!server.isClosed()) {
+            try (var client = server.accept()) {
+              var bytes = new byte[4096];
+              var count = Math.max(0, client.getInputStream().read(bytes));
+              requests.add(new String(bytes, 0, count, ISO_8859_1));
+              client.getOutputStream().write(answer.getBytes(ISO_8859_1));
+            } catch (IOException e) {
+              // A handshake has failed, or the test is over.
+            }
+          }
+        });
     return server.getLocalPort();
   }
 

@@ -39,7 +39,7 @@ public record Sandbox(Path directory, PrivateRegistry registry, String image, Pa
   /// Starts a node's containerd, and returns the variables that lead its daemon there.
   ///
   /// @param inside a command prefix that enters the node's network namespace, where the registry
-  ///     then answers too; none if the node has no namespace
+  ///   then answers too; none if the node has no namespace
   public Map<String, String> add(String node, List<String> inside) throws IOException {
     var variables = new HashMap<>(add(node, inside, directory.resolve(node).resolve("root")));
     // How full the machine's disk is must make no difference.

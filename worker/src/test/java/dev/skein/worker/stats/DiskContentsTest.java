@@ -36,11 +36,10 @@ final class DiskContentsTest {
 
   private static List<String> describe(List<DiskUse> uses, int unit) {
     return uses.stream()
-        .map(
-            use ->
-                use.getKind().name().replace("DISK_USE_KIND_", "")
-                    + " "
-                    + Math.round((double) use.getAmount() / unit))
+        .map(use ->
+            use.getKind().name().replace("DISK_USE_KIND_", "")
+                + " "
+                + Math.round((double) use.getAmount() / unit))
         .toList();
   }
 

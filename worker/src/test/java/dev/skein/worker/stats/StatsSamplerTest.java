@@ -222,12 +222,11 @@ final class StatsSamplerTest {
     assertThat(sampleAfter(1).getServicesList())
         .filteredOn(traffic -> traffic.getServiceId().equals("web"))
         .singleElement()
-        .satisfies(
-            web -> {
-              assertThat(web.getOpen()).isZero();
-              assertThat(web.getConnectionsPerSecond()).isZero();
-              assertThat(web.getReceivedBytesPerSecond()).isZero();
-            });
+        .satisfies(web -> {
+          assertThat(web.getOpen()).isZero();
+          assertThat(web.getConnectionsPerSecond()).isZero();
+          assertThat(web.getReceivedBytesPerSecond()).isZero();
+        });
     ports.set(ports.size() - 1, port("web", 443, 0, 0, 33));
     assertThat(sampleAfter(2).getServices(1).getConnectionsPerSecond())
         .isCloseTo(0.5, within(1e-9));

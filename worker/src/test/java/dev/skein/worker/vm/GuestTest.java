@@ -95,14 +95,13 @@ class GuestTest {
   }
 
   private void awaitAgent() throws Exception {
-    ContainerLab.await(
-        () -> {
-          try {
-            return sh("true").isEmpty();
-          } catch (RuntimeRejection notYet) {
-            return false;
-          }
-        });
+    ContainerLab.await(() -> {
+      try {
+        return sh("true").isEmpty();
+      } catch (RuntimeRejection notYet) {
+        return false;
+      }
+    });
   }
 
   @Test

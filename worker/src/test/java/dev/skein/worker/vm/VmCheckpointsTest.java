@@ -132,12 +132,11 @@ class VmCheckpointsTest {
     var map = Programs.output("qemu-img", "map", "--output=json", layer.toString());
     return JsonParser.parseString(map).getAsJsonArray().asList().stream()
         .map(each -> each.getAsJsonObject())
-        .map(
-            each ->
-                (each.get("start").getAsLong() >> 16)
-                    + (each.get("data").getAsBoolean()
-                        ? "=data"
-                        : each.get("present").getAsBoolean() ? "=zero" : "=image"))
+        .map(each ->
+            (each.get("start").getAsLong() >> 16)
+                + (each.get("data").getAsBoolean()
+                    ? "=data"
+                    : each.get("present").getAsBoolean() ? "=zero" : "=image"))
         .toList();
   }
 

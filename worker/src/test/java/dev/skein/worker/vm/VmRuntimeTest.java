@@ -129,11 +129,10 @@ class VmRuntimeTest {
     var disks = lab.containers.runtime().volumes().disks();
     assertThat(bootsReplica("first", "", false)).containsExactly("1");
     assertThat(disks.describe())
-        .anyMatch(
-            disk ->
-                disk.getOldCopy()
-                    && disk.getVolume().equals("erp.1")
-                    && disk.getImage().contains("@sha256:"));
+        .anyMatch(disk ->
+            disk.getOldCopy()
+                && disk.getVolume().equals("erp.1")
+                && disk.getImage().contains("@sha256:"));
 
     assertThat(bootsReplica("anew", volume("anew", "/", 0), true)).containsExactly("1");
     assertThat(bootsReplica("second", volume("adopts", "/", 0), false)).containsExactly("2");

@@ -153,12 +153,11 @@ public final class TokenCommands {
         .naming(new Naming(PATH, "ID"))
         .examples("skein token confirm 3k9x0c2v7b1n5m8q4w6e2r0t1")
         .calls(
-            ForEachArgument.calling(
-                (context, _, client, ref) -> {
-                  var target = RequestTarget.of(PATH, id(ref)).path("/confirm");
-                  client.post(target, null, Empty.getDefaultInstance());
-                  context.println(id(ref));
-                }));
+            ForEachArgument.calling((context, _, client, ref) -> {
+              var target = RequestTarget.of(PATH, id(ref)).path("/confirm");
+              client.post(target, null, Empty.getDefaultInstance());
+              context.println(id(ref));
+            }));
   }
 
   /// The secret must reach neither an error nor the audit log.
@@ -176,10 +175,9 @@ public final class TokenCommands {
         .naming(new Naming(PATH, "ID"))
         .examples("skein token rm 3k9x0c2v7b1n5m8q4w6e2r0t1")
         .calls(
-            ForEachArgument.calling(
-                (context, _, client, ref) -> {
-                  client.delete(RequestTarget.of(PATH, id(ref)).toString());
-                  context.println(id(ref));
-                }));
+            ForEachArgument.calling((context, _, client, ref) -> {
+              client.delete(RequestTarget.of(PATH, id(ref)).toString());
+              context.println(id(ref));
+            }));
   }
 }

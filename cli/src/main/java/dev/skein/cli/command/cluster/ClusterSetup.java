@@ -180,11 +180,10 @@ final class ClusterSetup {
     var managers = context.managers();
     if (managers != null) {
       var reached = new HashMap<String, DaemonAddress.Ssh>();
-      facts.forEach(
-          (machine, known) ->
-              cluster
-                  .named(known.text("hostname"))
-                  .ifPresent(node -> reached.put(node.getId(), machine.address())));
+      facts.forEach((machine, known) ->
+          cluster
+              .named(known.text("hostname"))
+              .ifPresent(node -> reached.put(node.getId(), machine.address())));
       try {
         managers.learn(client, reached);
       } catch (IOException e) {

@@ -131,12 +131,11 @@ final class NodePlanner {
     return machine.candidates().stream()
         .filter(address -> List.of(machine.name()).containsAll(without(machine, address, "udp")))
         // A manager must reach its own address too, which not every NAT allows.
-        .map(
-            address ->
-                new Place(
-                    machine,
-                    address,
-                    without(machine, address, "tcp").isEmpty() ? Reach.FULL : Reach.UDP))
+        .map(address ->
+            new Place(
+                machine,
+                address,
+                without(machine, address, "tcp").isEmpty() ? Reach.FULL : Reach.UDP))
         .min(Comparator.comparing(Place::reach));
   }
 

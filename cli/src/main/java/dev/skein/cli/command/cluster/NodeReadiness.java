@@ -53,14 +53,13 @@ final class NodeReadiness {
       return looks.answer();
     }
     var message = new StringJoiner("\n");
-    waiting.forEach(
-        (hostname, awaited) ->
-            message.add(
-                "%s: it %s %s"
-                    .formatted(
-                        names.get(hostname),
-                        faultySince.containsKey(hostname) ? "can't start" : "still waits for",
-                        awaited + (faultySince.containsKey(hostname) ? "" : trouble(hostname)))));
+    waiting.forEach((hostname, awaited) ->
+        message.add(
+            "%s: it %s %s"
+                .formatted(
+                    names.get(hostname),
+                    faultySince.containsKey(hostname) ? "can't start" : "still waits for",
+                    awaited + (faultySince.containsKey(hostname) ? "" : trouble(hostname)))));
     message.add("Fix that, with the help of \"skein doctor\", and repeat this command.");
     throw new FailureException(message.toString());
   }

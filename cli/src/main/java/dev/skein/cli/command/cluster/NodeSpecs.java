@@ -15,16 +15,15 @@ final class NodeSpecs {
   /// Several threads may share the client for this.
   static synchronized void update(EngineClient client, String id, Consumer<NodeSpec.Builder> edit)
       throws IOException {
-    client.change(
-        () -> {
-          var node = client.get(RequestTarget.of("/nodes", id), Node.getDefaultInstance());
-          var spec = node.getSpec().toBuilder();
-          edit.accept(spec);
-          var target =
-              RequestTarget.of("/nodes", id)
-                  .path("/update")
-                  .with("version", node.getVersion().getIndex());
-          return client.post(target.toString(), ProtoJson.toJson(spec.build()));
-        });
+    client.change(() -> {
+      var node = client.get(RequestTarget.of("/nodes", id), Node.getDefaultInstance());
+      var spec = node.getSpec().toBuilder();
+      edit.accept(spec);
+      var target =
+          RequestTarget.of("/nodes", id)
+              .path("/update")
+              .with("version", node.getVersion().getIndex());
+      return client.post(target.toString(), ProtoJson.toJson(spec.build()));
+    });
   }
 }

@@ -86,16 +86,15 @@ public enum ConfigCommands {
         .examples(
             worded("skein {noun} create {name} ./{name}"),
             worded("date | skein {noun} create now -"))
-        .calls(
-            (context, arguments, client) -> {
-              JsonObject spec = new JsonObject();
-              spec.addProperty("Name", arguments.argument(0));
-              arguments.copyPairs("label", spec, "Labels");
-              spec.addProperty("Data", read(arguments.argument(1)));
-              arguments.copy("template-driver", spec, "Templating.Name");
-              context.println(Json.text(client.post(path() + "/create", spec), "ID"));
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          JsonObject spec = new JsonObject();
+          spec.addProperty("Name", arguments.argument(0));
+          arguments.copyPairs("label", spec, "Labels");
+          spec.addProperty("Data", read(arguments.argument(1)));
+          arguments.copy("template-driver", spec, "Templating.Name");
+          context.println(Json.text(client.post(path() + "/create", spec), "ID"));
+          return ExitCode.SUCCESS;
+        });
   }
 
   /// The file's content in base64.

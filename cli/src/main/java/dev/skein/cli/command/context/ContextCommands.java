@@ -68,14 +68,13 @@ public final class ContextCommands {
             "skein context create prod --host ssh://root@10.0.0.5",
             "skein context create prod --docker"
                 + " host=tcp://10.0.0.5,ca=ca.pem,cert=cert.pem,key=key.pem")
-        .does(
-            (context, arguments) -> {
-              String name = arguments.argument(0);
-              if (context.contexts().exists(name)) {
-                throw new FailureException("context \"" + name + "\" already exists");
-              }
-              return save(context, arguments, arguments.text("from"), "");
-            });
+        .does((context, arguments) -> {
+          String name = arguments.argument(0);
+          if (context.contexts().exists(name)) {
+            throw new FailureException("context \"" + name + "\" already exists");
+          }
+          return save(context, arguments, arguments.text("from"), "");
+        });
   }
 
   private static Leaf update() {
@@ -85,11 +84,10 @@ public final class ContextCommands {
         .flags(SETTINGS)
         .naming(Naming.CONTEXTS)
         .examples("skein context update prod --host ssh://root@10.0.0.6")
-        .does(
-            (context, arguments) -> {
-              Context old = context.contexts().get(arguments.argument(0));
-              return save(context, arguments, old.name(), old.description());
-            });
+        .does((context, arguments) -> {
+          Context old = context.contexts().get(arguments.argument(0));
+          return save(context, arguments, old.name(), old.description());
+        });
   }
 
   /// @param source the context whose daemon applies if none is given; null for the current one
@@ -187,27 +185,26 @@ public final class ContextCommands {
             Flag.string("format", "string", "Output format: 'json' or a Go template"),
             Flag.bool("quiet", 'q', "Print only names"))
         .examples("skein context ls")
-        .does(
-            (context, arguments) -> {
-              String current = context.contextName();
-              List<String> names = new ArrayList<>(context.contexts().names());
-              names.addFirst(ContextStore.DEFAULT);
-              if (!names.contains(current)) {
-                names.add(current);
-              }
-              Listing<Row> listing =
-                  new Listing<Row>(
-                          "{{.Name}}{{if eq .Current true}} *{{end}}\t{{.Description}}"
-                              + "\t{{.DockerEndpoint}}\t{{.Error}}",
-                          "Name")
-                      .field("Name", Row::name)
-                      .field("Current", "", row -> row.name.equals(current))
-                      .field("Description", Row::description)
-                      .field("DockerEndpoint", "DOCKER ENDPOINT", Row::host)
-                      .field("Error", Row::error)
-                      .addAll(names.stream().map(name -> row(context, name)).toList());
-              return ListingFlags.print(context, arguments, listing);
-            });
+        .does((context, arguments) -> {
+          String current = context.contextName();
+          List<String> names = new ArrayList<>(context.contexts().names());
+          names.addFirst(ContextStore.DEFAULT);
+          if (!names.contains(current)) {
+            names.add(current);
+          }
+          Listing<Row> listing =
+              new Listing<Row>(
+                      "{{.Name}}{{if eq .Current true}} *{{end}}\t{{.Description}}"
+                          + "\t{{.DockerEndpoint}}\t{{.Error}}",
+                      "Name")
+                  .field("Name", Row::name)
+                  .field("Current", "", row -> row.name.equals(current))
+                  .field("Description", Row::description)
+                  .field("DockerEndpoint", "DOCKER ENDPOINT", Row::host)
+                  .field("Error", Row::error)
+                  .addAll(names.stream().map(name -> row(context, name)).toList());
+          return ListingFlags.print(context, arguments, listing);
+        });
   }
 
   private static Row row(CommandContext context, String name) {
@@ -223,26 +220,24 @@ public final class ContextCommands {
     return Leaf.of("CONTEXT", "Set the current context. Use 'default' to unset it.")
         .naming(Naming.CONTEXTS)
         .examples("skein context use prod", "skein context use default")
-        .does(
-            (context, arguments) -> {
-              String name = arguments.argument(0);
-              context.contexts().choose(name);
-              context.println(name);
-              if (!context.contexts().current().equals(name)) {
-                context.warn("SKEIN_HOST or SKEIN_CONTEXT is set, and takes precedence");
-              }
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          String name = arguments.argument(0);
+          context.contexts().choose(name);
+          context.println(name);
+          if (!context.contexts().current().equals(name)) {
+            context.warn("SKEIN_HOST or SKEIN_CONTEXT is set, and takes precedence");
+          }
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static Leaf show() {
     return Leaf.of("", "Print the name of the current context.")
         .examples("skein context show")
-        .does(
-            (context, arguments) -> {
-              context.println(context.contextName());
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          context.println(context.contextName());
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static Leaf inspect() {
@@ -252,26 +247,22 @@ public final class ContextCommands {
         .flags(InspectPrinter.FORMAT)
         .naming(Naming.CONTEXTS)
         .examples("skein context inspect --format '{{.Endpoints.docker.Host}}' prod")
-        .does(
-            (context, arguments) -> {
-              List<String> names = arguments.positional();
-              JsonArray found = new JsonArray();
-              int code =
-                  ForEachArgument.run(
-                      context,
-                      names.isEmpty() ? List.of(context.contextName()) : names,
-                      name -> found.add(view(get(context, name))));
-              if (arguments.text("format", "").isEmpty()) {
-                context.println(Json.writeIndented(found));
-              } else {
-                found.forEach(
-                    each ->
-                        context
-                            .out()
-                            .print(InspectPrinter.text(arguments, each.getAsJsonObject(), "")));
-              }
-              return code;
-            });
+        .does((context, arguments) -> {
+          List<String> names = arguments.positional();
+          JsonArray found = new JsonArray();
+          int code =
+              ForEachArgument.run(
+                  context,
+                  names.isEmpty() ? List.of(context.contextName()) : names,
+                  name -> found.add(view(get(context, name))));
+          if (arguments.text("format", "").isEmpty()) {
+            context.println(Json.writeIndented(found));
+          } else {
+            found.forEach(each ->
+                context.out().print(InspectPrinter.text(arguments, each.getAsJsonObject(), "")));
+          }
+          return code;
+        });
   }
 
   /// In the shape of Docker's client.
@@ -299,21 +290,20 @@ public final class ContextCommands {
         .flags(Flag.bool("force", 'f', "Allow removing the current context"))
         .naming(Naming.CONTEXTS)
         .examples("skein context rm staging")
-        .does(
-            (context, arguments) ->
-                ForEachArgument.run(
-                    context,
-                    arguments.positional(),
-                    name -> {
-                      ContextStore store = context.contexts();
-                      if (!arguments.is("force")
-                          && store.exists(name)
-                          && name.equals(context.contextName())) {
-                        throw new FailureException(
-                            "context \"" + name + "\" is in use: choose another, or give --force");
-                      }
-                      store.remove(name);
-                      context.println(name);
-                    }));
+        .does((context, arguments) ->
+            ForEachArgument.run(
+                context,
+                arguments.positional(),
+                name -> {
+                  ContextStore store = context.contexts();
+                  if (!arguments.is("force")
+                      && store.exists(name)
+                      && name.equals(context.contextName())) {
+                    throw new FailureException(
+                        "context \"" + name + "\" is in use: choose another, or give --force");
+                  }
+                  store.remove(name);
+                  context.println(name);
+                }));
   }
 }

@@ -119,10 +119,8 @@ public final class DoctorCommand {
   static List<Finding> ask(EngineClient client) throws IOException {
     return ApiException.unlessMissing(
             () -> client.get("/skein/v1/doctor", Diagnosis.getDefaultInstance()))
-        .orElseThrow(
-            () ->
-                new FailureException(
-                    "The daemon is too old for this command: upgrade or restart it."))
+        .orElseThrow(() ->
+            new FailureException("The daemon is too old for this command: upgrade or restart it."))
         .getFindingsList();
   }
 }

@@ -83,10 +83,9 @@ final class FindingsPrinter {
               .add(each.node());
         }
       }
-      nodes.forEach(
-          (each, names) ->
-              text.append("%-8s %s: %s\n".formatted(result, names, each.check()))
-                  .append(each.detail().indent(9)));
+      nodes.forEach((each, names) ->
+          text.append("%-8s %s: %s\n".formatted(result, names, each.check()))
+              .append(each.detail().indent(9)));
     }
     return text.toString();
   }

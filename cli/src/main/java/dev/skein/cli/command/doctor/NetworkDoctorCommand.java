@@ -51,9 +51,8 @@ public final class NetworkDoctorCommand {
             Flag.list("opt", "list", "Option for the temporary network, as in \"network create\""),
             ListingFlags.FORMAT)
         .examples("skein network doctor", "skein network doctor --opt encrypted")
-        .calls(
-            (context, arguments, client) ->
-                new NetworkDoctorCommand(context, client, new FindingsPrinter()).run(arguments));
+        .calls((context, arguments, client) ->
+            new NetworkDoctorCommand(context, client, new FindingsPrinter()).run(arguments));
   }
 
   private int run(Arguments arguments) throws IOException {

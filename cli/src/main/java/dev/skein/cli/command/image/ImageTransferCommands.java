@@ -27,13 +27,11 @@ final class ImageTransferCommands {
                 + " Only missing layers are sent.")
         .flags(QUIET)
         .examples("skein image push web:1", "SKEIN_BUILDER=podman skein image push web:1")
-        .calls(
-            (context, arguments, client) -> {
-              var name = tagged(arguments.argument(0));
-              context.println(
-                  name.familiar() + "@" + transfers(context, arguments, client).push(name));
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          var name = tagged(arguments.argument(0));
+          context.println(name.familiar() + "@" + transfers(context, arguments, client).push(name));
+          return ExitCode.SUCCESS;
+        });
   }
 
   static Leaf load() {
@@ -45,11 +43,10 @@ final class ImageTransferCommands {
             Flag.string("input", 'i', "file", "Read from this path instead of standard input"),
             QUIET)
         .examples("skein image load -i web.tar", "docker save web:1 | skein image load")
-        .calls(
-            (context, arguments, client) -> {
-              transfers(context, arguments, client).load(input(arguments.text("input", "-")));
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          transfers(context, arguments, client).load(input(arguments.text("input", "-")));
+          return ExitCode.SUCCESS;
+        });
   }
 
   static Leaf importFiles() {
@@ -70,29 +67,27 @@ final class ImageTransferCommands {
         .examples(
             "tar -C rootfs -c . | skein image import -c 'CMD [\"/app\"]' - app:1",
             "skein image import legacy.ova legacy:1")
-        .calls(
-            (context, arguments, client) -> {
-              transfers(context, arguments, client)
-                  .importFiles(
-                      input(arguments.argument(0)),
-                      tagged(arguments.argument(1)),
-                      arguments.text("platform"),
-                      arguments.texts("change"),
-                      arguments.text("format"));
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          transfers(context, arguments, client)
+              .importFiles(
+                  input(arguments.argument(0)),
+                  tagged(arguments.argument(1)),
+                  arguments.text("platform"),
+                  arguments.texts("change"),
+                  arguments.text("format"));
+          return ExitCode.SUCCESS;
+        });
   }
 
   static Leaf tag() {
     return Leaf.of("SOURCE[:TAG] TARGET[:TAG]", "Add the tag TARGET to the image SOURCE.")
         .naming(Naming.IMAGES)
         .examples("skein image tag web:1 web:stable")
-        .calls(
-            (context, arguments, client) -> {
-              transfers(context, arguments, client)
-                  .tag(arguments.argument(0), tagged(arguments.argument(1)));
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          transfers(context, arguments, client)
+              .tag(arguments.argument(0), tagged(arguments.argument(1)));
+          return ExitCode.SUCCESS;
+        });
   }
 
   static Leaf save() {
@@ -102,16 +97,15 @@ final class ImageTransferCommands {
         .flags(Flag.string("output", 'o', "file", "Write to this file instead of standard output"))
         .naming(Naming.IMAGES)
         .examples("skein image save -o web.tar web:1", "skein image save web:1 | gzip > web.tar.gz")
-        .calls(
-            (context, arguments, client) -> {
-              var output = arguments.text("output", "-");
-              if (output.equals("-") && context.terminal()) {
-                throw new UsageException("an archive is not for a terminal: use -o FILE");
-              }
-              transfers(context, arguments, client)
-                  .save(arguments.positional(), output.equals("-") ? null : Path.of(output));
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          var output = arguments.text("output", "-");
+          if (output.equals("-") && context.terminal()) {
+            throw new UsageException("an archive is not for a terminal: use -o FILE");
+          }
+          transfers(context, arguments, client)
+              .save(arguments.positional(), output.equals("-") ? null : Path.of(output));
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static ImageTransfers transfers(

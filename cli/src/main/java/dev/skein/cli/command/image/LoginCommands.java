@@ -42,15 +42,14 @@ public final class LoginCommands {
             "skein login",
             "skein login -u deploy --password-stdin ghcr.io < token.txt",
             "skein login --sso https://skein.example.com")
-        .does(
-            (context, arguments) -> {
-              if (arguments.is("sso")) {
-                return ClusterLogin.logIn(context, arguments);
-              }
-              try (EngineClient client = context.client()) {
-                return logIn(context, arguments, client);
-              }
-            });
+        .does((context, arguments) -> {
+          if (arguments.is("sso")) {
+            return ClusterLogin.logIn(context, arguments);
+          }
+          try (EngineClient client = context.client()) {
+            return logIn(context, arguments, client);
+          }
+        });
   }
 
   private static String host(Arguments arguments) {
@@ -81,9 +80,8 @@ public final class LoginCommands {
     client.post("/auth", login);
     store
         .put(host(arguments), user, password)
-        .ifPresent(
-            file ->
-                context.err().println("WARNING: the password is stored unencrypted in " + file));
+        .ifPresent(file ->
+            context.err().println("WARNING: the password is stored unencrypted in " + file));
     context.println("Login Succeeded");
     return ExitCode.SUCCESS;
   }
@@ -109,10 +107,9 @@ public final class LoginCommands {
   private static Console console(CommandContext context) {
     return Optional.ofNullable(System.console())
         .filter(console -> context.terminal() && console.isTerminal())
-        .orElseThrow(
-            () ->
-                new UsageException(
-                    "there is no terminal to ask on: give --username and --password-stdin"));
+        .orElseThrow(() ->
+            new UsageException(
+                "there is no terminal to ask on: give --username and --password-stdin"));
   }
 
   public static Leaf logout() {
@@ -122,20 +119,19 @@ public final class LoginCommands {
                 + " credentials.")
         .flags(Flag.bool("sso", "Revoke the cluster login of the current context instead"))
         .examples("skein logout ghcr.io", "skein logout --sso")
-        .does(
-            (context, arguments) -> {
-              if (arguments.is("sso")) {
-                return ClusterLogin.logOut(context, arguments);
-              }
-              RegistryLoginStore store = new RegistryLoginStore(context.environment());
-              String host = host(arguments);
-              if (store.get(host).isEmpty()) {
-                context.println("Not logged in to " + host);
-              } else {
-                store.remove(host);
-                context.println("Removing login credentials for " + host);
-              }
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          if (arguments.is("sso")) {
+            return ClusterLogin.logOut(context, arguments);
+          }
+          RegistryLoginStore store = new RegistryLoginStore(context.environment());
+          String host = host(arguments);
+          if (store.get(host).isEmpty()) {
+            context.println("Not logged in to " + host);
+          } else {
+            store.remove(host);
+            context.println("Removing login credentials for " + host);
+          }
+          return ExitCode.SUCCESS;
+        });
   }
 }

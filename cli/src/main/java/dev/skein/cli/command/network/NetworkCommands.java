@@ -136,22 +136,20 @@ public final class NetworkCommands {
             ListingFlags.FILTER.named("filter", "Filter networks: label=, label!= or until="),
             Confirmation.FORCE)
         .examples("skein network prune --force --filter until=24h")
-        .calls(
-            (context, arguments, client) -> {
-              if (!Confirmation.ask(
-                  context,
-                  arguments,
-                  "This will remove all networks that no service or container uses.")) {
-                return ExitCode.SUCCESS;
-              }
-              JsonElement pruned =
-                  client.post(ListingFlags.target("/networks/prune", arguments), null);
-              List<String> deleted = Json.texts(pruned, "NetworksDeleted");
-              if (!deleted.isEmpty()) {
-                context.println("Deleted Networks:");
-              }
-              deleted.forEach(context::println);
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          if (!Confirmation.ask(
+              context,
+              arguments,
+              "This will remove all networks that no service or container uses.")) {
+            return ExitCode.SUCCESS;
+          }
+          JsonElement pruned = client.post(ListingFlags.target("/networks/prune", arguments), null);
+          List<String> deleted = Json.texts(pruned, "NetworksDeleted");
+          if (!deleted.isEmpty()) {
+            context.println("Deleted Networks:");
+          }
+          deleted.forEach(context::println);
+          return ExitCode.SUCCESS;
+        });
   }
 }

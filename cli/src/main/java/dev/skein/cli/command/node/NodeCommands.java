@@ -55,17 +55,16 @@ public final class NodeCommands {
         .naming(Naming.NODES)
         .examples("skein node ps", "skein node ps --filter desired-state=running node-2")
         .readOnly()
-        .calls(
-            (context, arguments, client) -> {
-              List<String> nodes =
-                  arguments.positional().isEmpty() ? List.of("self") : arguments.positional();
-              TaskListing listing = new TaskListing(context, client, arguments);
-              for (String node : nodes) {
-                listing.require("node", Json.text(NodeLookup.get(client, node), "ID"));
-              }
-              listing.print();
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          List<String> nodes =
+              arguments.positional().isEmpty() ? List.of("self") : arguments.positional();
+          TaskListing listing = new TaskListing(context, client, arguments);
+          for (String node : nodes) {
+            listing.require("node", Json.text(NodeLookup.get(client, node), "ID"));
+          }
+          listing.print();
+          return ExitCode.SUCCESS;
+        });
   }
 
   static Leaf lead() {
@@ -75,17 +74,16 @@ public final class NodeCommands {
                 + " that writes do not wait for an election.")
         .naming(Naming.NODES)
         .examples("skein node lead node-2")
-        .calls(
-            (context, arguments, client) -> {
-              String name = arguments.argument(0);
-              client.post(
-                  RequestTarget.of("/skein/v1/nodes", NodeLookup.id(client, name))
-                      .path("/lead")
-                      .toString(),
-                  null);
-              context.println("Node " + name + " leads the swarm.");
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          String name = arguments.argument(0);
+          client.post(
+              RequestTarget.of("/skein/v1/nodes", NodeLookup.id(client, name))
+                  .path("/lead")
+                  .toString(),
+              null);
+          context.println("Node " + name + " leads the swarm.");
+          return ExitCode.SUCCESS;
+        });
   }
 
   /// Changes a node, after the warnings that the leader has for the change.
@@ -129,14 +127,13 @@ public final class NodeCommands {
   private static int runUpdate(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     String name = arguments.argument(0);
-    client.change(
-        () -> {
-          JsonObject node = NodeLookup.get(client, name);
-          JsonObject spec = Json.make(node, "Spec");
-          edit(spec, arguments);
-          post(context, arguments, client, node, spec);
-          return node;
-        });
+    client.change(() -> {
+      JsonObject node = NodeLookup.get(client, name);
+      JsonObject spec = Json.make(node, "Spec");
+      edit(spec, arguments);
+      post(context, arguments, client, node, spec);
+      return node;
+    });
     context.println(name);
     return ExitCode.SUCCESS;
   }
@@ -178,14 +175,13 @@ public final class NodeCommands {
             "skein node rm --force node-3",
             "skein node rm --uninstall root@203.0.113.4")
         .simpleChange()
-        .does(
-            (context, arguments) -> {
-              if (arguments.is("uninstall")) {
-                return NodeRemoval.run(context, arguments);
-              }
-              try (EngineClient client = context.client()) {
-                return ForEachArgument.removing("/nodes").run(context, arguments, client);
-              }
-            });
+        .does((context, arguments) -> {
+          if (arguments.is("uninstall")) {
+            return NodeRemoval.run(context, arguments);
+          }
+          try (EngineClient client = context.client()) {
+            return ForEachArgument.removing("/nodes").run(context, arguments, client);
+          }
+        });
   }
 }

@@ -48,14 +48,13 @@ final class NodeRoleCommands {
         .naming(Naming.NODES)
         .examples("skein node " + word + " node-2 node-3")
         .simpleChange()
-        .calls(
-            (context, arguments, client) ->
-                ForEachArgument.run(
-                    context,
-                    role.equals("worker")
-                        ? ownLast(client, arguments.positional())
-                        : arguments.positional(),
-                    name -> change(context, client, name, role, arguments)));
+        .calls((context, arguments, client) ->
+            ForEachArgument.run(
+                context,
+                role.equals("worker")
+                    ? ownLast(client, arguments.positional())
+                    : arguments.positional(),
+                name -> change(context, client, name, role, arguments)));
   }
 
   /// Puts the daemon's own node last: as a worker it can't demote the others.

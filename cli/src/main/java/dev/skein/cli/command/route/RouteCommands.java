@@ -117,15 +117,14 @@ public final class RouteCommands {
 
   private static List<String> failures(CommandContext context, RouteSummary route) {
     return route.getFailuresList().stream()
-        .map(
-            each ->
-                "status %d for %s, last %s on %s: %s"
-                    .formatted(
-                        each.getStatus(),
-                        HumanUnits.count(each.getCount(), "request"),
-                        HumanUnits.ago(each.getTime(), context.now()).toLowerCase(Locale.ROOT),
-                        each.getNode(),
-                        each.getDetail()))
+        .map(each ->
+            "status %d for %s, last %s on %s: %s"
+                .formatted(
+                    each.getStatus(),
+                    HumanUnits.count(each.getCount(), "request"),
+                    HumanUnits.ago(each.getTime(), context.now()).toLowerCase(Locale.ROOT),
+                    each.getNode(),
+                    each.getDetail()))
         .toList();
   }
 
@@ -136,12 +135,11 @@ public final class RouteCommands {
                 + " on clients so that they trust routes with internal certificates.")
         .examples("skein route ca > skein-routes.crt")
         .readOnly()
-        .calls(
-            (context, _, client) -> {
-              var root = get(client, PATH + "/ca", RouteRoot.getDefaultInstance());
-              context.out().print(root.getCertificate());
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, _, client) -> {
+          var root = get(client, PATH + "/ca", RouteRoot.getDefaultInstance());
+          context.out().print(root.getCertificate());
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static <M extends Message> M get(EngineClient client, String target, M prototype)

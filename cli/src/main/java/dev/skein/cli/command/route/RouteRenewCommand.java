@@ -63,10 +63,9 @@ final class RouteRenewCommand {
         Poller.armed(context, TimeUnit.SECONDS.toNanos(1), () -> RouteCommands.routes(client))
             .within(arguments.number("timeout", TimeUnit.MINUTES.toNanos(5)))
             .toleratingSilence(TimeUnit.MINUTES.toNanos(1), client);
-    poller.until(
-        all ->
-            all.stream()
-                .noneMatch(it -> hosts.contains(it.getHost()) && !it.getOrderAwaits().isEmpty()));
+    poller.until(all ->
+        all.stream()
+            .noneMatch(it -> hosts.contains(it.getHost()) && !it.getOrderAwaits().isEmpty()));
     for (var route : poller.answer().stream().filter(it -> hosts.remove(it.getHost())).toList()) {
       if (!route.getOrderAwaits().isEmpty()) {
         context.printError(route.getHost() + " still waits for " + route.getOrderAwaits());

@@ -49,12 +49,11 @@ public final class RebalanceCommands {
         .flags(DRY_RUN, MAX_MOVES, MOVE_VOLUMES, DETACH, ListingFlags.FORMAT)
         .naming(Naming.SERVICES)
         .examples("skein service rebalance --dry-run web", "skein service rebalance web")
-        .calls(
-            (context, arguments, client) -> {
-              RequestTarget query =
-                  RequestTarget.of("/skein/v1/services", arguments.argument(0)).path("/rebalance");
-              return run(context, arguments, client, query, arguments.is("dry-run"));
-            });
+        .calls((context, arguments, client) -> {
+          RequestTarget query =
+              RequestTarget.of("/skein/v1/services", arguments.argument(0)).path("/rebalance");
+          return run(context, arguments, client, query, arguments.is("dry-run"));
+        });
   }
 
   public static Leaf swarm() {
@@ -74,14 +73,13 @@ public final class RebalanceCommands {
             "skein swarm rebalance --dry-run",
             "skein swarm rebalance --max-moves 3 --detach",
             "skein swarm rebalance --stop")
-        .calls(
-            (context, arguments, client) -> {
-              if (!arguments.is("stop")) {
-                RequestTarget query = RequestTarget.of("/skein/v1/swarm/rebalance");
-                return run(context, arguments, client, query, arguments.is("dry-run"));
-              }
-              return stop(context, arguments, client);
-            });
+        .calls((context, arguments, client) -> {
+          if (!arguments.is("stop")) {
+            RequestTarget query = RequestTarget.of("/skein/v1/swarm/rebalance");
+            return run(context, arguments, client, query, arguments.is("dry-run"));
+          }
+          return stop(context, arguments, client);
+        });
   }
 
   private static int stop(CommandContext context, Arguments arguments, EngineClient client)
@@ -113,23 +111,22 @@ public final class RebalanceCommands {
             "skein swarm consolidate --by usage --without node-2 --load 2",
             "skein swarm consolidate --by usage --moves --format csv",
             "skein swarm consolidate --by usage --apply")
-        .calls(
-            (context, arguments, client) -> {
-              if (arguments.is("stop")) {
-                int code = stop(context, arguments, client);
-                ConsolidateByUsage.sayWhatStaysPaused(context, client);
-                return code;
-              }
-              if (arguments.is("dry-run") && arguments.is("apply")) {
-                throw new UsageException("--dry-run and --apply do not go together");
-              }
-              if (ConsolidateByUsage.isChosen(arguments)) {
-                return ClientAction.needing("plans by usage", ConsolidateByUsage::run)
-                    .run(context, arguments, client);
-              }
-              RequestTarget query = RequestTarget.of("/skein/v1/swarm/consolidate");
-              return run(context, arguments, client, query, !arguments.is("apply"));
-            });
+        .calls((context, arguments, client) -> {
+          if (arguments.is("stop")) {
+            int code = stop(context, arguments, client);
+            ConsolidateByUsage.sayWhatStaysPaused(context, client);
+            return code;
+          }
+          if (arguments.is("dry-run") && arguments.is("apply")) {
+            throw new UsageException("--dry-run and --apply do not go together");
+          }
+          if (ConsolidateByUsage.isChosen(arguments)) {
+            return ClientAction.needing("plans by usage", ConsolidateByUsage::run)
+                .run(context, arguments, client);
+          }
+          RequestTarget query = RequestTarget.of("/skein/v1/swarm/consolidate");
+          return run(context, arguments, client, query, !arguments.is("apply"));
+        });
   }
 
   private static int run(

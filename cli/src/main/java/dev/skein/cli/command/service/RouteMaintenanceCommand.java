@@ -55,14 +55,13 @@ public final class RouteMaintenanceCommand {
             .findFirst()
             .orElseThrow(() -> noRoute(address));
     var sent =
-        client.change(
-            () -> {
-              var service = ServiceCommands.require(client, id);
-              var spec = service.getAsJsonObject("Spec");
-              edit(spec, address, arguments);
-              ServiceUpdateCommand.post(context, client, service, spec, false);
-              return spec;
-            });
+        client.change(() -> {
+          var service = ServiceCommands.require(client, id);
+          var spec = service.getAsJsonObject("Spec");
+          edit(spec, address, arguments);
+          ServiceUpdateCommand.post(context, client, service, spec, false);
+          return spec;
+        });
     if (!arguments.is("off")
         && sent.get("Labels") instanceof JsonObject labels
         && labels.has(ConvertedStack.STACK_LABEL)) {

@@ -47,18 +47,17 @@ final class ServiceAutoscaleCommand {
       throw new UsageException("--off goes with no other option");
     }
     if (changes || arguments.is("off")) {
-      client.change(
-          () -> {
-            JsonObject service = ServiceCommands.require(client, name);
-            JsonObject spec = Json.make(service, "Spec");
-            if (changes) {
-              edit(spec, arguments);
-            } else {
-              spec.remove("Autoscale");
-            }
-            ServiceUpdateCommand.post(context, client, service, spec, false);
-            return service;
-          });
+      client.change(() -> {
+        JsonObject service = ServiceCommands.require(client, name);
+        JsonObject spec = Json.make(service, "Spec");
+        if (changes) {
+          edit(spec, arguments);
+        } else {
+          spec.remove("Autoscale");
+        }
+        ServiceUpdateCommand.post(context, client, service, spec, false);
+        return service;
+      });
       context.println(name);
     } else {
       context.println(text(ServiceCommands.require(client, name)));

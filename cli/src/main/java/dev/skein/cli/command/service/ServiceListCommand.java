@@ -31,9 +31,8 @@ public final class ServiceListCommand {
             "skein service ls --filter label=tier=front -q",
             "skein service ls --format 'table {{.Name}}\\t{{.Replicas}}'")
         .readOnly()
-        .calls(
-            (context, arguments, client) ->
-                print(context, arguments, client, ListingFlags.of(arguments)));
+        .calls((context, arguments, client) ->
+            print(context, arguments, client, ListingFlags.of(arguments)));
   }
 
   /// Prints the services that match the filters, and returns the exit code.

@@ -65,22 +65,21 @@ public final class ServiceUpdateCommand {
     JsonObject service =
         rollback
             ? ServiceRollbackCommands.ROLLBACK.send(context, client, name)
-            : client.change(
-                () -> {
-                  JsonObject read = ServiceCommands.require(client, name);
-                  JsonObject spec = Json.make(read, "Spec");
-                  NetworkFlags.remove(spec, arguments, client);
-                  String before = ImagePinning.image(spec);
-                  edit(context, spec, arguments, command);
-                  ImagePinning.apply(context, arguments, client, spec, before);
-                  SecretAndConfigFlags.apply(spec, arguments, client);
-                  if (mayCostData(spec, arguments)) {
-                    postAfterPreview(context, arguments, client, query(read), spec);
-                  } else {
-                    post(context, client, read, spec, false);
-                  }
-                  return read;
-                });
+            : client.change(() -> {
+              JsonObject read = ServiceCommands.require(client, name);
+              JsonObject spec = Json.make(read, "Spec");
+              NetworkFlags.remove(spec, arguments, client);
+              String before = ImagePinning.image(spec);
+              edit(context, spec, arguments, command);
+              ImagePinning.apply(context, arguments, client, spec, before);
+              SecretAndConfigFlags.apply(spec, arguments, client);
+              if (mayCostData(spec, arguments)) {
+                postAfterPreview(context, arguments, client, query(read), spec);
+              } else {
+                post(context, client, read, spec, false);
+              }
+              return read;
+            });
     arguments.printWarnings(context);
     return ServiceCommands.await(context, arguments, client, service, rollback);
   }

@@ -127,11 +127,10 @@ final class VmFlags {
     arguments.remove(
         "disk-rm",
         gone ->
-            mounts.removeIf(
-                mount ->
-                    target(mount).equals(Vms.DISK_TARGET + gone)
-                        || (target(mount).startsWith(Vms.DISK_TARGET)
-                            && Json.of(gone).equals(mount.getAsJsonObject().get("Source")))));
+            mounts.removeIf(mount ->
+                target(mount).equals(Vms.DISK_TARGET + gone)
+                    || (target(mount).startsWith(Vms.DISK_TARGET)
+                        && Json.of(gone).equals(mount.getAsJsonObject().get("Source")))));
     mounts.addAll(arguments.all("disk", JsonObject.class));
     for (String flag : List.of("keep-disk", "disk-add")) {
       for (JsonObject disk : arguments.all(flag, JsonObject.class)) {

@@ -195,12 +195,11 @@ final class BindConflictCheck {
             each -> each.getSpec().getTaskTemplate().getContainerSpec().getMountsList().stream())
         .filter(mount -> previews.stream().anyMatch(is -> is.getName().equals(mount.getSource())))
         .filter(mount -> mount.getVolumeOptions().hasProjectBind())
-        .map(
-            mount ->
-                SeedOffer.newBuilder()
-                    .setVolume(mount.getSource())
-                    .setSeed(ImageName.parse(mount.getVolumeOptions().getSeedImage()).digest())
-                    .build())
+        .map(mount ->
+            SeedOffer.newBuilder()
+                .setVolume(mount.getSource())
+                .setSeed(ImageName.parse(mount.getVolumeOptions().getSeedImage()).digest())
+                .build())
         .distinct()
         .forEach(query::addOffers);
     announce(query);

@@ -373,12 +373,11 @@ final class DeploymentImagePinner {
         }
       }
     }
-    logins.forEach(
-        (host, login) -> {
-          if (!login.isEmpty()) {
-            pinned.putRegistryAuths(host, RegistryLoginStore.auth(login));
-          }
-        });
+    logins.forEach((host, login) -> {
+      if (!login.isEmpty()) {
+        pinned.putRegistryAuths(host, RegistryLoginStore.auth(login));
+      }
+    });
     return pinned;
   }
 

@@ -34,9 +34,8 @@ final class DigestKeepPolicy {
   @Nullable ServiceSpec source(ServiceSpec wanted) {
     var period = periods.get(wanted.getName());
     return sameTag(wanted)
-        .filter(
-            each ->
-                period == null || (period.isPositive() && pulledAt(each).plus(period).isAfter(now)))
+        .filter(each ->
+            period == null || (period.isPositive() && pulledAt(each).plus(period).isAfter(now)))
         .orElse(null);
   }
 
@@ -45,10 +44,8 @@ final class DigestKeepPolicy {
     if (periods.getOrDefault(wanted.getName(), Duration.ZERO).isPositive()) {
       var since =
           sameTag(wanted)
-              .filter(
-                  each ->
-                      each.containsLabels(PULLED_LABEL)
-                          && image(each).equals(image(pinned.build())))
+              .filter(each ->
+                  each.containsLabels(PULLED_LABEL) && image(each).equals(image(pinned.build())))
               .map(DigestKeepPolicy::pulledAt);
       pinned.putLabels(PULLED_LABEL, since.orElse(now.truncatedTo(ChronoUnit.SECONDS)).toString());
     }
@@ -56,12 +53,11 @@ final class DigestKeepPolicy {
 
   private Optional<ServiceSpec> sameTag(ServiceSpec wanted) {
     return running.stream()
-        .filter(
-            each ->
-                written(each).equals(written(wanted))
-                    && (image(wanted).contains("@")
-                        ? image(each).equals(image(wanted))
-                        : image(each).startsWith(image(wanted) + "@")))
+        .filter(each ->
+            written(each).equals(written(wanted))
+                && (image(wanted).contains("@")
+                    ? image(each).equals(image(wanted))
+                    : image(each).startsWith(image(wanted) + "@")))
         .min(Comparator.comparing(each -> !each.getName().equals(wanted.getName())));
   }
 

@@ -175,12 +175,11 @@ final class ReopenedProject {
             .collect(Collectors.toSet());
     var declared = saved.secretVariables();
     var names = new HashSet<String>();
-    pasted.forEach(
-        (name, data) -> {
-          if (!versions.contains(data) || !current.getOrDefault(name, data).equals(data)) {
-            names.addAll(declared.getOrDefault(name, Set.of()));
-          }
-        });
+    pasted.forEach((name, data) -> {
+      if (!versions.contains(data) || !current.getOrDefault(name, data).equals(data)) {
+        names.addAll(declared.getOrDefault(name, Set.of()));
+      }
+    });
     return PastedSource.inputs(saved.assignments(), names);
   }
 

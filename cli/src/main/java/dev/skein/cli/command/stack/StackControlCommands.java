@@ -109,20 +109,19 @@ final class StackControlCommands {
         .optionsFirst()
         .naming(Naming.PROJECT)
         .examples("skein stack exec web sh", "skein stack exec -T db pg_dump app > dump.sql")
-        .calls(
-            (context, arguments, client) -> {
-              var target = StackArgument.of(context, arguments);
-              var known = StackLookup.requireServices(client, target.stack()).keySet();
-              var service = StackLookup.service(target.stack(), target.service(), known);
-              var slot = arguments.has("index") ? "." + arguments.get("index", Long.class) : "";
-              return ExecCommand.run(
-                  context,
-                  arguments,
-                  service + slot,
-                  target.command(),
-                  "",
-                  StackRunCommand.hasTerminal(context, arguments),
-                  StackRunCommand.hasInput(arguments));
-            });
+        .calls((context, arguments, client) -> {
+          var target = StackArgument.of(context, arguments);
+          var known = StackLookup.requireServices(client, target.stack()).keySet();
+          var service = StackLookup.service(target.stack(), target.service(), known);
+          var slot = arguments.has("index") ? "." + arguments.get("index", Long.class) : "";
+          return ExecCommand.run(
+              context,
+              arguments,
+              service + slot,
+              target.command(),
+              "",
+              StackRunCommand.hasTerminal(context, arguments),
+              StackRunCommand.hasInput(arguments));
+        });
   }
 }

@@ -89,9 +89,8 @@ final class StackDeployCommands {
             "skein stack deploy --checkpoint",
             "skein stack deploy --expires 7d --expire-volumes pr-42",
             "skein stack deploy --service web")
-        .calls(
-            (context, arguments, client) ->
-                run(context, arguments, client, arguments.is("dry-run")));
+        .calls((context, arguments, client) ->
+            run(context, arguments, client, arguments.is("dry-run")));
   }
 
   static Leaf diff() {

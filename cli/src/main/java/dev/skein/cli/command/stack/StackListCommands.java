@@ -71,16 +71,13 @@ final class StackListCommands {
         .naming(StackLookup.NAMING)
         .examples("skein stack services shop")
         .readOnly()
-        .calls(
-            (context, arguments, client) -> {
-              var stack = StackLookup.name(context, arguments);
-              var _ = StackLookup.requireServices(client, stack);
-              var filters = ListingFlags.of(arguments);
-              filters
-                  .computeIfAbsent("label", _ -> new ArrayList<>())
-                  .add(StackLookup.label(stack));
-              return ServiceListCommand.print(context, arguments, client, filters);
-            });
+        .calls((context, arguments, client) -> {
+          var stack = StackLookup.name(context, arguments);
+          var _ = StackLookup.requireServices(client, stack);
+          var filters = ListingFlags.of(arguments);
+          filters.computeIfAbsent("label", _ -> new ArrayList<>()).add(StackLookup.label(stack));
+          return ServiceListCommand.print(context, arguments, client, filters);
+        });
   }
 
   static Leaf tasks() {
@@ -89,14 +86,13 @@ final class StackListCommands {
         .naming(StackLookup.NAMING)
         .examples("skein stack ps --filter desired-state=running shop")
         .readOnly()
-        .calls(
-            (context, arguments, client) -> {
-              var stack = StackLookup.name(context, arguments);
-              var _ = StackLookup.requireServices(client, stack);
-              var listing = new TaskListing(context, client, arguments);
-              listing.require("label", StackLookup.label(stack));
-              listing.print();
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          var stack = StackLookup.name(context, arguments);
+          var _ = StackLookup.requireServices(client, stack);
+          var listing = new TaskListing(context, client, arguments);
+          listing.require("label", StackLookup.label(stack));
+          listing.print();
+          return ExitCode.SUCCESS;
+        });
   }
 }

@@ -202,12 +202,11 @@ final class ComposeContainers {
             (other, condition) -> needs.put(other, new YamlMapping().put("condition", condition)));
     // Nothing can wait for a service that stays stopped.
     needs(key)
-        .forEach(
-            (other, condition) -> {
-              if (!condition.equals(COMPLETED) && !runs(containersOf(other).getFirst())) {
-                needs.json().remove(other);
-              }
-            });
+        .forEach((other, condition) -> {
+          if (!condition.equals(COMPLETED) && !runs(containersOf(other).getFirst())) {
+            needs.json().remove(other);
+          }
+        });
     service.put("depends_on", needs);
   }
 
@@ -346,13 +345,12 @@ final class ComposeContainers {
     }
     var paths = new HashSet<String>();
     var references = new ArrayList<Object>();
-    origins.forEach(
-        (file, origin) -> {
-          var key = secret(file, label(container, "service"), origin);
-          paths.add(SECRETS + file);
-          references.add(
-              key.equals(file) ? key : new YamlMapping().put("source", key).put("target", file));
-        });
+    origins.forEach((file, origin) -> {
+      var key = secret(file, label(container, "service"), origin);
+      paths.add(SECRETS + file);
+      references.add(
+          key.equals(file) ? key : new YamlMapping().put("source", key).put("target", file));
+    });
     service.put("secrets", references);
     return paths;
   }

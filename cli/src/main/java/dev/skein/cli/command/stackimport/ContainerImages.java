@@ -28,16 +28,14 @@ final class ContainerImages {
     var tag = Json.text(container, "Config.Image");
     return docker
         .find("/images/" + tag + "/json?manifests=1")
-        .filter(
-            image ->
-                Json.array(image, "Manifests").asList().stream()
-                    .anyMatch(it -> Json.text(it, "ID").equals(manifest)))
-        .orElseThrow(
-            () ->
-                new FailureException(
-                    ("Docker no longer has the image that the container %s runs. Save what it has"
-                            + " written outside its named volumes and bind mounts, recreate it from"
-                            + " the current %s with \"%s\", and repeat this command.")
-                        .formatted(Json.text(container, "Name").substring(1), tag, recreate)));
+        .filter(image ->
+            Json.array(image, "Manifests").asList().stream()
+                .anyMatch(it -> Json.text(it, "ID").equals(manifest)))
+        .orElseThrow(() ->
+            new FailureException(
+                ("Docker no longer has the image that the container %s runs. Save what it has"
+                        + " written outside its named volumes and bind mounts, recreate it from"
+                        + " the current %s with \"%s\", and repeat this command.")
+                    .formatted(Json.text(container, "Name").substring(1), tag, recreate)));
   }
 }

@@ -62,7 +62,7 @@ final class DataCopier {
   }
 
   /// @param isLast whether the source is stopped, so that every file must arrive, which is then
-  ///     verified
+  ///   verified
   void round(boolean isLast) throws IOException {
     var report = source.isSameAs(node) ? onOneMachine(isLast) : betweenMachines(isLast);
     if (context.terminal()) {

@@ -89,10 +89,9 @@ final class DataLayout {
     } else {
       var isShared =
           stack.mounts.stream()
-              .anyMatch(
-                  it ->
-                      it.volume().equals(mount.volume())
-                          && !(it.service().equals(mount.service()) && it.slot() == mount.slot()));
+              .anyMatch(it ->
+                  it.volume().equals(mount.volume())
+                      && !(it.service().equals(mount.service()) && it.slot() == mount.slot()));
       if (mount.isAnonymous()) {
         declareAnonymous(mount, isShared);
       }
@@ -278,12 +277,11 @@ final class DataLayout {
     for (var mount : stack.mounts) {
       var isCopied =
           copies.values().stream()
-              .anyMatch(
-                  copy ->
-                      copy.place() == Place.VOLUME
-                          && (copy.destination().equals(mount.volume())
-                              || (mount.volume().isEmpty()
-                                  && Path.of(mount.path()).startsWith(copy.path()))));
+              .anyMatch(copy ->
+                  copy.place() == Place.VOLUME
+                      && (copy.destination().equals(mount.volume())
+                          || (mount.volume().isEmpty()
+                              && Path.of(mount.path()).startsWith(copy.path()))));
       var slot =
           seen.putIfAbsent(List.of(mount.service(), mount.volume(), mount.path()), mount.slot());
       if (isCopied && slot != null && slot != mount.slot()) {

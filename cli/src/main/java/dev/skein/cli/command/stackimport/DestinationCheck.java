@@ -52,11 +52,10 @@ record DestinationCheck(
       }
       spec.getTaskTemplate().getContainerSpec().getMountsList().stream()
           .filter(mount -> volumes.contains(mount.getSource()))
-          .forEach(
-              mount ->
-                  refusals.add(
-                      "the cluster's service %s uses the volume %s"
-                          .formatted(spec.getName(), mount.getSource())));
+          .forEach(mount ->
+              refusals.add(
+                  "the cluster's service %s uses the volume %s"
+                      .formatted(spec.getName(), mount.getSource())));
     }
     checkOtherNodes(plan, nodes, volumes, client);
     return plan.with(missing(plan.creations(), client));
@@ -99,11 +98,10 @@ record DestinationCheck(
     for (var other : nodes.stream().filter(it -> !it.getId().equals(node.fact("node"))).toList()) {
       other.getVolumeClaimsList().stream()
           .filter(claim -> services.contains(claim.getService()))
-          .forEach(
-              claim ->
-                  refusals.add(
-                      "an earlier service %s ran on node %s, and would return there: import to that node with --to, and then use \"skein volume move\""
-                          .formatted(claim.getService(), other.getDescription().getHostname())));
+          .forEach(claim ->
+              refusals.add(
+                  "an earlier service %s ran on node %s, and would return there: import to that node with --to, and then use \"skein volume move\""
+                      .formatted(claim.getService(), other.getDescription().getHostname())));
     }
   }
 
@@ -166,25 +164,23 @@ record DestinationCheck(
                 .formatted(node.name(), copy.destination()));
       }
     }
-    needed.forEach(
-        (disk, bytes) -> {
-          if (bytes > free.getOrDefault(disk, 0L)) {
-            refusals.add(
-                "the copies need %s in %s on %s, where %s are free"
-                    .formatted(
-                        HumanUnits.bytes(bytes),
-                        disk,
-                        node.name(),
-                        HumanUnits.bytes(free.getOrDefault(disk, 0L))));
-          }
-        });
-    neededInodes.forEach(
-        (disk, inodes) -> {
-          if (inodes > freeInodes.getOrDefault(disk, 0L)) {
-            refusals.add(
-                "the copies need %d inodes in %s on %s, where %d are free"
-                    .formatted(inodes, disk, node.name(), freeInodes.getOrDefault(disk, 0L)));
-          }
-        });
+    needed.forEach((disk, bytes) -> {
+      if (bytes > free.getOrDefault(disk, 0L)) {
+        refusals.add(
+            "the copies need %s in %s on %s, where %s are free"
+                .formatted(
+                    HumanUnits.bytes(bytes),
+                    disk,
+                    node.name(),
+                    HumanUnits.bytes(free.getOrDefault(disk, 0L))));
+      }
+    });
+    neededInodes.forEach((disk, inodes) -> {
+      if (inodes > freeInodes.getOrDefault(disk, 0L)) {
+        refusals.add(
+            "the copies need %d inodes in %s on %s, where %d are free"
+                .formatted(inodes, disk, node.name(), freeInodes.getOrDefault(disk, 0L)));
+      }
+    });
   }
 }

@@ -60,7 +60,7 @@ record ImportPlan(
   /// @param stack the value of its stack's label, or ""
   /// @param origin where a secret is read; empty for other objects
   /// @param data in Base64; empty for a secret until its user has agreed. An internal network has
-  ///     the word `internal`.
+  ///   the word `internal`.
   record Creation(String kind, String name, String stack, Order origin, String data) {}
 
   /// A function of `import.sh` with its arguments.

@@ -160,8 +160,7 @@ record ProjectFolder(ImportHosts hosts, ImportPlan plan, ImportPlan.Stack stack)
     problems.warnings().forEach(each -> notes.add(each.toString()));
     problems
         .errors()
-        .forEach(
-            each ->
-                refusals.add(each + "; you can change that in " + directory().resolve(OVERRIDE)));
+        .forEach(each ->
+            refusals.add(each + "; you can change that in " + directory().resolve(OVERRIDE)));
   }
 }

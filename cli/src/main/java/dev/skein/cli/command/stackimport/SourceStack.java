@@ -75,8 +75,8 @@ final class SourceStack {
     this.kind = kind;
   }
 
-  /// Returns an entry of the file's `services`, `volumes` or another section, which is added if
-  /// it is missing.
+  /// Returns an entry of the file's `services`, `volumes` or another section, which is added if it
+  /// is missing.
   YamlMapping entry(String section, String key) {
     return inner(inner(file, section), key);
   }

@@ -289,9 +289,8 @@ final class SourceSurvey implements DataLayout.Machines {
     var files =
         paths.stream()
             .filter(path -> paths.subSet(path + "/", path + "0").isEmpty())
-            .filter(
-                path ->
-                    !path.matches(SCRATCH) && !mounts.contains(path) && !givenFiles.contains(path))
+            .filter(path ->
+                !path.matches(SCRATCH) && !mounts.contains(path) && !givenFiles.contains(path))
             .toList();
     if (!files.isEmpty()) {
       notes.add(

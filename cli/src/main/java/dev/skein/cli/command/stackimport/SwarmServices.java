@@ -70,12 +70,11 @@ final class SwarmServices {
       reader.service(export.keyOf(Json.text(service, "Spec.Name")), service);
     }
     reader.externals();
-    reader.running.forEach(
-        (host, filters) -> {
-          var words = new ArrayList<>(List.of("stopped", STOP_SECONDS));
-          words.addAll(filters);
-          reader.stack.stops.add(new Order(host, words));
-        });
+    reader.running.forEach((host, filters) -> {
+      var words = new ArrayList<>(List.of("stopped", STOP_SECONDS));
+      words.addAll(filters);
+      reader.stack.stops.add(new Order(host, words));
+    });
     return reader.stack;
   }
 
@@ -262,11 +261,10 @@ final class SwarmServices {
     try (var own = host.docker()) {
       var known = Json.text(spec, "Image");
       own.find("/images/" + known + "/json")
-          .ifPresent(
-              image ->
-                  stack
-                      .entry("services", key)
-                      .put("image", stack.image(hostKey, Json.text(image, "Id"), known)));
+          .ifPresent(image ->
+              stack
+                  .entry("services", key)
+                  .put("image", stack.image(hostKey, Json.text(image, "Id"), known)));
     }
     for (var mount : Json.array(spec, "Mounts")) {
       var source = Json.text(mount, "Source");
@@ -307,8 +305,8 @@ final class SwarmServices {
     return label == null ? "" : label.getAsString();
   }
 
-  /// The names and labels of the swarm's nodes mean nothing in the cluster, which may have
-  /// fewer nodes and no worker. Any constraint could part a service from its data.
+  /// The names and labels of the swarm's nodes mean nothing in the cluster, which may have fewer
+  /// nodes and no worker. Any constraint could part a service from its data.
   private void dropConstraints(String key) {
     var placement = Json.object(stack.entry("services", key).json(), "deploy.placement");
     var kept = new JsonArray();

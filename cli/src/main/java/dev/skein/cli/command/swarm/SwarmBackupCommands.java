@@ -290,14 +290,13 @@ final class SwarmBackupCommands {
                 + " keeps its ID and tasks. If it was a manager, it becomes a worker and backs"
                 + " up its old state under 'superseded' in the data directory.")
         .examples("skein swarm rejoin 192.168.99.100:2377")
-        .calls(
-            (context, arguments, client) -> {
-              JsonObject request = new JsonObject();
-              request.addProperty("RemoteAddr", arguments.argument(0));
-              client.post("/skein/v1/swarm/rejoin", request);
-              context.println("This node rejoined its swarm.");
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          JsonObject request = new JsonObject();
+          request.addProperty("RemoteAddr", arguments.argument(0));
+          client.post("/skein/v1/swarm/rejoin", request);
+          context.println("This node rejoined its swarm.");
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static BackupFile file(Arguments arguments) throws IOException {

@@ -341,15 +341,14 @@ public final class SwarmCommands {
   static void change(
       EngineClient client, Consumer<RequestTarget> ask, Consumer<JsonObject> editSpec)
       throws IOException {
-    client.change(
-        () -> {
-          JsonObject swarm = client.object("/swarm");
-          RequestTarget query = RequestTarget.of("/swarm/update").version(swarm);
-          ask.accept(query);
-          JsonObject spec = Json.object(swarm, "Spec");
-          editSpec.accept(spec);
-          return client.post(query.toString(), spec);
-        });
+    client.change(() -> {
+      JsonObject swarm = client.object("/swarm");
+      RequestTarget query = RequestTarget.of("/swarm/update").version(swarm);
+      ask.accept(query);
+      JsonObject spec = Json.object(swarm, "Spec");
+      editSpec.accept(spec);
+      return client.post(query.toString(), spec);
+    });
   }
 
   private static String token(JsonObject swarm, String role) {
@@ -379,13 +378,12 @@ public final class SwarmCommands {
                 'f',
                 "Leave even if this node is a manager or the swarm would lose quorum"))
         .examples("skein swarm leave", "skein swarm leave --force")
-        .calls(
-            (context, arguments, client) -> {
-              Confirmation.warnFirst(context, arguments, stoppedByLeaving(client));
-              client.post("/swarm/leave" + (arguments.is("force") ? "?force=1" : ""), null);
-              context.println("Node left the swarm.");
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          Confirmation.warnFirst(context, arguments, stoppedByLeaving(client));
+          client.post("/swarm/leave" + (arguments.is("force") ? "?force=1" : ""), null);
+          context.println("Node left the swarm.");
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static List<String> stoppedByLeaving(EngineClient client) throws IOException {
@@ -395,10 +393,9 @@ public final class SwarmCommands {
           .getUsersList()
           .stream()
           .filter(user -> user.getReplicasCount() > 0)
-          .map(
-              user ->
-                  "leaving stops %s until this machine joins again, because the volume %s stays here; \"skein node update --availability drain --move-volumes NODE\" takes the data to another node first"
-                      .formatted(String.join(", ", user.getReplicasList()), user.getVolume()))
+          .map(user ->
+              "leaving stops %s until this machine joins again, because the volume %s stays here; \"skein node update --availability drain --move-volumes NODE\" takes the data to another node first"
+                  .formatted(String.join(", ", user.getReplicasList()), user.getVolume()))
           .toList();
     } catch (ApiException e) {
       // A node must be able to leave without managers, and an older daemon lacks the route.
@@ -451,31 +448,30 @@ public final class SwarmCommands {
             "skein swarm update --acme-agree-terms --acme-email admin@example.com",
             "skein swarm update --backup-schedule @daily --backup-dir /backups --backup-secret"
                 + " pass")
-        .calls(
-            (context, arguments, client) -> {
-              change(client, query -> {}, spec -> applySettings(spec, arguments));
-              context.println("Swarm updated.");
-              TrustedProxyWarnings.check(arguments, client);
-              if (!arguments.text("oidc-issuer", "").isEmpty()) {
-                var spec = client.get("/swarm", Cluster.getDefaultInstance()).getSpec();
-                context.println(
-                    "Register the dashboard's address as the redirect address at the provider: "
-                        + ClusterSignOnFlags.redirect(spec));
-              }
-              if (arguments.has("image-retention") || arguments.has("backup-dir")) {
-                warnOfBackupsWithoutImages(context, client);
-              }
-              if (ClusterBackupFlags.schedules(arguments)) {
-                context.println(
-                    "'skein info' shows how backups go. Keep their passphrase outside the swarm"
-                        + " too.");
-              }
-              if (arguments.is("autolock")) {
-                SwarmUnlockCommands.printKey(context, client, false);
-              }
-              return arguments.has("encrypt")
-                  ? EncryptionWait.follow(context, client, arguments.is("encrypt"))
-                  : ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          change(client, query -> {}, spec -> applySettings(spec, arguments));
+          context.println("Swarm updated.");
+          TrustedProxyWarnings.check(arguments, client);
+          if (!arguments.text("oidc-issuer", "").isEmpty()) {
+            var spec = client.get("/swarm", Cluster.getDefaultInstance()).getSpec();
+            context.println(
+                "Register the dashboard's address as the redirect address at the provider: "
+                    + ClusterSignOnFlags.redirect(spec));
+          }
+          if (arguments.has("image-retention") || arguments.has("backup-dir")) {
+            warnOfBackupsWithoutImages(context, client);
+          }
+          if (ClusterBackupFlags.schedules(arguments)) {
+            context.println(
+                "'skein info' shows how backups go. Keep their passphrase outside the swarm"
+                    + " too.");
+          }
+          if (arguments.is("autolock")) {
+            SwarmUnlockCommands.printKey(context, client, false);
+          }
+          return arguments.has("encrypt")
+              ? EncryptionWait.follow(context, client, arguments.is("encrypt"))
+              : ExitCode.SUCCESS;
+        });
   }
 }

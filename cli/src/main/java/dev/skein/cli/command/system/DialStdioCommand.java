@@ -28,18 +28,15 @@ public final class DialStdioCommand {
             "Proxy standard input and output to the local daemon API. Clients use this"
                 + " command for ssh:// connections.")
         .examples("skein system dial-stdio")
-        .does(
-            (context, arguments) -> {
-              context.preferThisMachine();
-              try (EngineClient client = context.client()) {
-                EngineClient.Duplex daemon = client.raw();
-                Thread.ofPlatform()
-                    .daemon()
-                    .start(() -> sendUntilCallerEnds(client, daemon.sent()));
-                var _ = context.printAll(daemon.received());
-              }
-              return ExitCode.SUCCESS;
-            });
+        .does((context, arguments) -> {
+          context.preferThisMachine();
+          try (EngineClient client = context.client()) {
+            EngineClient.Duplex daemon = client.raw();
+            Thread.ofPlatform().daemon().start(() -> sendUntilCallerEnds(client, daemon.sent()));
+            var _ = context.printAll(daemon.received());
+          }
+          return ExitCode.SUCCESS;
+        });
   }
 
   /// The end of the input may be only half a close, and a silent stream would never notice that the

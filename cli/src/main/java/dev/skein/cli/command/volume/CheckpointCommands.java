@@ -209,10 +209,9 @@ final class CheckpointCommands {
     }
     var found =
         all.getCheckpointsList().stream()
-            .filter(
-                each ->
-                    List.of(each.getName(), each.getId(), HumanUnits.shortId(each.getId()))
-                        .contains(asked))
+            .filter(each ->
+                List.of(each.getName(), each.getId(), HumanUnits.shortId(each.getId()))
+                    .contains(asked))
             .toList();
     if (found.size() > 1) {
       throw new FailureException(

@@ -38,11 +38,10 @@ final class ClusterVolumeListing {
     }
     var names = filters.getOrDefault("name", List.of(""));
     var dangling =
-        UsageException.unless(
-            () ->
-                filters.getOrDefault("dangling", List.of("true", "false")).stream()
-                    .map(Flag::readBoolean)
-                    .toList());
+        UsageException.unless(() ->
+            filters.getOrDefault("dangling", List.of("true", "false")).stream()
+                .map(Flag::readBoolean)
+                .toList());
     var volumes = new ArrayList<ClusterVolume>();
     for (var node : filters.getOrDefault("node", List.of(""))) {
       var found = list(client, node);

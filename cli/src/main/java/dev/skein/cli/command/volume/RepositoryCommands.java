@@ -81,19 +81,18 @@ final class RepositoryCommands {
                 + " --keys-secret s3")
         .calls(
             VolumeBackupCommands.SECONDS,
-            VolumeBackupCommands.ofNewDaemon(
-                (context, arguments, client) -> {
-                  var spec =
-                      RepositorySpec.newBuilder()
-                          .setName(arguments.argument(0))
-                          .setUrl(arguments.argument(1));
-                  return report(
+            VolumeBackupCommands.ofNewDaemon((context, arguments, client) -> {
+              var spec =
+                  RepositorySpec.newBuilder()
+                      .setName(arguments.argument(0))
+                      .setUrl(arguments.argument(1));
+              return report(
+                  context,
+                  RepositoryWaitNotice.during(
                       context,
-                      RepositoryWaitNotice.during(
-                          context,
-                          spec.getName(),
-                          () -> save(client, RequestTarget.of(PATH), spec, arguments)));
-                }));
+                      spec.getName(),
+                      () -> save(client, RequestTarget.of(PATH), spec, arguments)));
+            }));
   }
 
   private static Leaf update() {

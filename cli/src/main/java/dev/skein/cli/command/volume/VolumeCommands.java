@@ -81,16 +81,15 @@ public final class VolumeCommands {
             "skein volume create data",
             "skein volume create -o type=nfs -o device=:/export -o o=addr=10.0.0.9 shared")
         .simpleChange()
-        .calls(
-            (context, arguments, client) -> {
-              JsonObject volume = new JsonObject();
-              volume.addProperty("Name", String.join("", arguments.positional()));
-              volume.addProperty("Driver", arguments.text("driver"));
-              arguments.copyPairs("label", volume, "Labels");
-              arguments.copyPairs("opt", volume, "DriverOpts");
-              context.println(Json.text(client.post("/volumes/create", volume), "Name"));
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          JsonObject volume = new JsonObject();
+          volume.addProperty("Name", String.join("", arguments.positional()));
+          volume.addProperty("Driver", arguments.text("driver"));
+          arguments.copyPairs("label", volume, "Labels");
+          arguments.copyPairs("opt", volume, "DriverOpts");
+          context.println(Json.text(client.post("/volumes/create", volume), "Name"));
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static Leaf ls() {

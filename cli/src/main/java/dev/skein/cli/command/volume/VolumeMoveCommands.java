@@ -146,11 +146,10 @@ public final class VolumeMoveCommands {
         .naming(JOBS)
         .examples("skein volume cancel 3k9x")
         .calls(
-            ForEachArgument.calling(
-                (context, _, client, job) -> {
-                  var _ = post(client, RequestTarget.of(JOBS_ROUTE, job).path("/cancel"), null);
-                  context.println(job);
-                }));
+            ForEachArgument.calling((context, _, client, job) -> {
+              var _ = post(client, RequestTarget.of(JOBS_ROUTE, job).path("/cancel"), null);
+              context.println(job);
+            }));
   }
 
   static Leaf discard() {
@@ -223,13 +222,12 @@ public final class VolumeMoveCommands {
     if (copies.size() > 1) {
       var each =
           copies.stream()
-              .map(
-                  copy ->
-                      copy.getRetired().getId()
-                          + " on "
-                          + copy.getNode()
-                          + " from "
-                          + HumanUnits.time(copy.getRetired().getRetiredAt()));
+              .map(copy ->
+                  copy.getRetired().getId()
+                      + " on "
+                      + copy.getNode()
+                      + " from "
+                      + HumanUnits.time(copy.getRetired().getRetiredAt()));
       throw new FailureException(
           "%s has %d old copies: name one of them by its id: %s"
               .formatted(asked, copies.size(), each.collect(Collectors.joining(", "))));

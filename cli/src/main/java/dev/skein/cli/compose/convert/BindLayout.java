@@ -15,8 +15,8 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Decides which volume holds each relative bind. A volume that the cluster has keeps its folder
-/// or file, whatever the project says today. Other binds that overlap share the volume of the
+/// Decides which volume holds each relative bind. A volume that the cluster has keeps its folder or
+/// file, whatever the project says today. Other binds that overlap share the volume of the
 /// outermost, if one of them is writable. All paths are the client's, and absolute.
 final class BindLayout {
   /// This ends the name of a single file's volume, so a client that lacks the file knows its kind.

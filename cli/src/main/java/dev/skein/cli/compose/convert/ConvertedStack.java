@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
 /// A project as a stack.
 ///
 /// @param content names a built image by its [BuildSpec]'s first tag, and shipped files by their
-///     [BindImage]'s tag
+///   [BindImage]'s tag
 /// @param pullPeriods how long services keep the digest of a tag, by their full names
 public record ConvertedStack(
     StackContent content,

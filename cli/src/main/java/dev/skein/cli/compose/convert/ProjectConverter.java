@@ -63,23 +63,21 @@ final class ProjectConverter {
     var content = StackContent.newBuilder();
     var names = new HashSet<String>();
     var periods = new HashMap<String, Duration>();
-    specs.forEach(
-        (key, spec) -> {
-          var service = root.get("services").get(key);
-          for (var each : withHooks(service, spec.build())) {
-            if (!names.add(each.getSpec().getName())) {
-              service.error(
-                  "two services would be named " + each.getSpec().getName() + ": rename one");
-            }
-            // The managers' rules find only the first mistake, which may have been reported.
-            if (!service.hasErrors()) {
-              OfflineSpecCheck.problem(each.getSpec()).ifPresent(service::error);
-            }
-            content.addServices(each);
-            StackBuilds.pullPeriod(service, hasFormerDefaults)
-                .ifPresent(period -> periods.put(each.getSpec().getName(), period));
-          }
-        });
+    specs.forEach((key, spec) -> {
+      var service = root.get("services").get(key);
+      for (var each : withHooks(service, spec.build())) {
+        if (!names.add(each.getSpec().getName())) {
+          service.error("two services would be named " + each.getSpec().getName() + ": rename one");
+        }
+        // The managers' rules find only the first mistake, which may have been reported.
+        if (!service.hasErrors()) {
+          OfflineSpecCheck.problem(each.getSpec()).ifPresent(service::error);
+        }
+        content.addServices(each);
+        StackBuilds.pullPeriod(service, hasFormerDefaults)
+            .ifPresent(period -> periods.put(each.getSpec().getName(), period));
+      }
+    });
     binds.report();
     mounts.warnOfSharedVolumes(
         content.getServicesList().stream().map(StackService::getSpec).toList());
@@ -114,9 +112,8 @@ final class ProjectConverter {
       if (variable.isSet()) {
         variable
             .read(secrets::use)
-            .ifPresent(
-                name ->
-                    container.addSecretEnvBuilder().setName(variable.name()).setSecretName(name));
+            .ifPresent(name ->
+                container.addSecretEnvBuilder().setName(variable.name()).setSecretName(name));
       } else {
         variable.error("needs the name of a secret");
       }

@@ -20,16 +20,15 @@ final class RouteKeys {
     var routes = new LinkedHashMap<String, Route>();
     var givenBy = new HashMap<String, ComposeKey>();
     for (var given : service.get(SkeinKeys.KEY).get("routes").items()) {
-      given.check(
-          () -> {
-            var route = read(given);
-            var address = Routes.address(route);
-            var earlier = givenBy.put(address, given);
-            ComposeKey.require(
-                earlier == null || !earlier.place().file().equals(given.place().file()),
-                "route " + address + " is given twice");
-            routes.put(address, Routes.withSecrets(route, secrets::use));
-          });
+      given.check(() -> {
+        var route = read(given);
+        var address = Routes.address(route);
+        var earlier = givenBy.put(address, given);
+        ComposeKey.require(
+            earlier == null || !earlier.place().file().equals(given.place().file()),
+            "route " + address + " is given twice");
+        routes.put(address, Routes.withSecrets(route, secrets::use));
+      });
     }
     return List.copyOf(routes.values());
   }

@@ -49,14 +49,13 @@ final class ServiceDependencies {
             .distinct()
             .map(written::get);
     return Stream.concat(written.entries().stream(), owners)
-        .map(
-            given ->
-                Dependency.newBuilder()
-                    .setService(ConvertedStack.serviceName(stack, given.name()))
-                    .setCondition(condition(given))
-                    .setOptional(given.get("required").isFalse())
-                    .setRestart(given.get("restart").isTrue())
-                    .build())
+        .map(given ->
+            Dependency.newBuilder()
+                .setService(ConvertedStack.serviceName(stack, given.name()))
+                .setCondition(condition(given))
+                .setOptional(given.get("required").isFalse())
+                .setRestart(given.get("restart").isTrue())
+                .build())
         .toList();
   }
 
@@ -72,10 +71,9 @@ final class ServiceDependencies {
     }
     var text = mode.text();
     return services.entries().stream()
-        .filter(
-            each ->
-                text.equals("service:" + each.name())
-                    || text.equals("container:" + each.get("container_name").textOr(" ")))
+        .filter(each ->
+            text.equals("service:" + each.name())
+                || text.equals("container:" + each.get("container_name").textOr(" ")))
         .map(ComposeKey::name)
         .findFirst()
         .orElse("");

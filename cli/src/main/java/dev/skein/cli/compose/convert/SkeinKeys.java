@@ -95,12 +95,8 @@ final class SkeinKeys {
         .get("health_http")
         .read(HealthCheckSyntax::http)
         .or(() -> given.get("health_tcp").read(HealthCheckSyntax::tcp))
-        .ifPresent(
-            test ->
-                task.getContainerSpecBuilder()
-                    .getHealthcheckBuilder()
-                    .clearTest()
-                    .addAllTest(test));
+        .ifPresent(test ->
+            task.getContainerSpecBuilder().getHealthcheckBuilder().clearTest().addAllTest(test));
   }
 
   /// Docker's clients take an absent parallelism for 0, which means all at once.

@@ -248,14 +248,13 @@ final class StackMounts {
     var apart = new TreeSet<String>();
     shared
         .uses()
-        .forEach(
-            (volume, uses) -> {
-              if (shared.tied(volume).size() == uses.size()) {
-                together.add(volume);
-              } else if (!haveOneNode(uses.stream().map(SharedVolumes.Use::service).toList())) {
-                apart.add(volume);
-              }
-            });
+        .forEach((volume, uses) -> {
+          if (shared.tied(volume).size() == uses.size()) {
+            together.add(volume);
+          } else if (!haveOneNode(uses.stream().map(SharedVolumes.Use::service).toList())) {
+            apart.add(volume);
+          }
+        });
     for (var use : shared.split()) {
       if (!SharedVolumes.spreads(use.service()) && !haveOneNode(List.of(use.service()))) {
         root.warnOfProject(
@@ -264,16 +263,15 @@ final class StackMounts {
       }
     }
     SharedVolumes.spreadBinds(services)
-        .forEach(
-            (volume, users) -> {
-              if (!haveOneNode(users)) {
-                root.warnOfProject(
-                    "the tasks of %s share %s, which is a directory of each node: unless all nodes mount the same files there, give each of these services x-skein: {volume_together: true}"
-                        .formatted(
-                            String.join(", ", users.stream().map(ServiceSpec::getName).toList()),
-                            volume));
-              }
-            });
+        .forEach((volume, users) -> {
+          if (!haveOneNode(users)) {
+            root.warnOfProject(
+                "the tasks of %s share %s, which is a directory of each node: unless all nodes mount the same files there, give each of these services x-skein: {volume_together: true}"
+                    .formatted(
+                        String.join(", ", users.stream().map(ServiceSpec::getName).toList()),
+                        volume));
+          }
+        });
     if (!together.isEmpty()) {
       root.note(
           "services that share a volume are placed on one node: " + RelativeBinds.some(together));
@@ -288,14 +286,12 @@ final class StackMounts {
   private static boolean haveOneNode(List<ServiceSpec> services) {
     var pins =
         services.stream()
-            .map(
-                service ->
-                    service.getTaskTemplate().getPlacement().getConstraintsList().stream()
-                        .map(constraint -> constraint.replace(" ", ""))
-                        .filter(
-                            constraint ->
-                                constraint.matches("node\\.(hostname|id|labels\\..*)==.*"))
-                        .collect(Collectors.toSet()))
+            .map(service ->
+                service.getTaskTemplate().getPlacement().getConstraintsList().stream()
+                    .map(constraint -> constraint.replace(" ", ""))
+                    .filter(
+                        constraint -> constraint.matches("node\\.(hostname|id|labels\\..*)==.*"))
+                    .collect(Collectors.toSet()))
             .toList();
     return pins.getFirst().stream()
         .anyMatch(pin -> pins.stream().allMatch(each -> each.contains(pin)));

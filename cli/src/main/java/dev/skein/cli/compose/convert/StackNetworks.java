@@ -214,16 +214,15 @@ final class StackNetworks {
                       .get("mode")
                       .choice(PublishMode.values())
                       .orElse(PublishMode.PUBLISH_MODE_INGRESS));
-      given.check(
-          () -> {
-            port.setHostAddr(hostAddress(given.get("host_ip").textOr(address)));
-            port.setTargetPort(PublishedPort.range(given.get("target").text(), "target")[0]);
-            // As with Docker's client, each port of a range leads to the target.
-            var range = PublishedPort.range(given.get("published").textOr("0"), "published");
-            for (var published = range[0]; published <= range[1]; published++) {
-              ports.add(port.setPublishedPort(published).build());
-            }
-          });
+      given.check(() -> {
+        port.setHostAddr(hostAddress(given.get("host_ip").textOr(address)));
+        port.setTargetPort(PublishedPort.range(given.get("target").text(), "target")[0]);
+        // As with Docker's client, each port of a range leads to the target.
+        var range = PublishedPort.range(given.get("published").textOr("0"), "published");
+        for (var published = range[0]; published <= range[1]; published++) {
+          ports.add(port.setPublishedPort(published).build());
+        }
+      });
     }
     return ports.stream().sorted(PORT_ORDER).toList();
   }

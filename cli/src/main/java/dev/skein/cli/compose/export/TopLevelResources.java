@@ -74,15 +74,14 @@ final class TopLevelResources {
 
     void addTo(YamlMapping file) {
       var section = new YamlMapping();
-      byKey.forEach(
-          (key, declared) -> {
-            var definition = declared.definition;
-            var usual = definition.json().has("external") ? key : stack + "_" + key;
-            definition.put("name", declared.name.equals(usual) ? "" : declared.name);
-            if (this != networks || !key.equals("default") || !definition.isEmpty()) {
-              section.set(key, definition);
-            }
-          });
+      byKey.forEach((key, declared) -> {
+        var definition = declared.definition;
+        var usual = definition.json().has("external") ? key : stack + "_" + key;
+        definition.put("name", declared.name.equals(usual) ? "" : declared.name);
+        if (this != networks || !key.equals("default") || !definition.isEmpty()) {
+          section.set(key, definition);
+        }
+      });
       file.put(title, section);
     }
   }

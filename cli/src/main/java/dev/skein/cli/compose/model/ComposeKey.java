@@ -177,11 +177,10 @@ public final class ComposeKey {
 
   /// A count that fits an `int`.
   public Optional<Integer> smallCount() {
-    return read(
-        text -> {
-          require(text.matches("[0-9]{1,9}"), "must be a whole number of up to 9 digits");
-          return Integer.parseInt(text);
-        });
+    return read(text -> {
+      require(text.matches("[0-9]{1,9}"), "must be a whole number of up to 9 digits");
+      return Integer.parseInt(text);
+    });
   }
 
   /// A value of a protobuf enum, written as in the API: `start-first`.

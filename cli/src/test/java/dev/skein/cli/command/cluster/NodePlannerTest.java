@@ -105,9 +105,8 @@ class NodePlannerTest {
   void theNumberOfManagersIsOddAndBounded() {
     assertThat(
             IntStream.rangeClosed(1, 7)
-                .map(
-                    count ->
-                        managers(plan(servers(1, count), ClusterFacts.NONE, 5, NOTHING)).size()))
+                .map(count ->
+                    managers(plan(servers(1, count), ClusterFacts.NONE, 5, NOTHING)).size()))
         .containsExactly(1, 1, 3, 3, 5, 5, 5);
   }
 

@@ -211,9 +211,8 @@ class PastedProjectTest {
             .flatMap(type -> type.getAllAccessesFromSelf().stream())
             .filter(access -> access.getOriginOwner().getName().startsWith("dev.skein.cli."))
             .filter(access -> access.getTargetOwner().getName().matches(machine))
-            .map(
-                access ->
-                    access.getOriginOwner().getSimpleName() + "." + access.getOrigin().getName())
+            .map(access ->
+                access.getOriginOwner().getSimpleName() + "." + access.getOrigin().getName())
             .distinct();
     assertThat(reaching)
         .containsExactlyInAnyOrder(

@@ -68,9 +68,8 @@ class PastedSecretsTest {
   }
 
   private void store(String name, String data) {
-    secrets.replaceAll(
-        it ->
-            it.getSpec().getName().equals(name) ? it.toBuilder().setSuperseded(true).build() : it);
+    secrets.replaceAll(it ->
+        it.getSpec().getName().equals(name) ? it.toBuilder().setSuperseded(true).build() : it);
     var spec = ConfigSpec.newBuilder().setName(name).setData(ByteString.copyFromUtf8(data));
     secrets.add(Config.newBuilder().setSpec(spec).build());
   }

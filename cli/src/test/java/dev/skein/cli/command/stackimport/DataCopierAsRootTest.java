@@ -476,16 +476,15 @@ class DataCopierAsRootTest {
     var copier = copier(source);
     var stage = Path.of(target + ".importing");
     var rounds =
-        new FutureTask<>(
-            () -> {
-              for (var i = 0; i < 8; i++) {
-                copier.round(false);
-                try (var files = Files.find(stage, 2, (_, file) -> file.isRegularFile())) {
-                  assertThat(files).allSatisfy(it -> assertThat(it).hasContent("own"));
-                }
-              }
-              return true;
-            });
+        new FutureTask<>(() -> {
+          for (var i = 0; i < 8; i++) {
+            copier.round(false);
+            try (var files = Files.find(stage, 2, (_, file) -> file.isRegularFile())) {
+              assertThat(files).allSatisfy(it -> assertThat(it).hasContent("own"));
+            }
+          }
+          return true;
+        });
     Thread.ofPlatform().start(rounds);
     var exchange = 2;
     while (!rounds.isDone() || Files.isSymbolicLink(inside)) {

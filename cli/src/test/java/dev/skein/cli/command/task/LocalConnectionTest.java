@@ -62,16 +62,15 @@ final class LocalConnectionTest {
     program.close();
     var download =
         Thread.ofPlatform()
-            .start(
-                () -> {
-                  try {
-                    while (true) {
-                      daemon.getOutputStream().write(FRAME);
-                    }
-                  } catch (IOException _) {
-                    // The test is over.
-                  }
-                });
+            .start(() -> {
+              try {
+                while (true) {
+                  daemon.getOutputStream().write(FRAME);
+                }
+              } catch (IOException _) {
+                // The test is over.
+              }
+            });
 
     relay();
     daemon.close();

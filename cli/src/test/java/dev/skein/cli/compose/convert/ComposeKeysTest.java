@@ -309,11 +309,10 @@ class ComposeKeysTest {
     if (rest.isEmpty()) {
       entries.remove(path.getFirst());
     } else {
-      entries.replaceAll(
-          (key, child) ->
-              path.getFirst().equals("*") || path.getFirst().equals(key)
-                  ? without(child, rest)
-                  : child);
+      entries.replaceAll((key, child) ->
+          path.getFirst().equals("*") || path.getFirst().equals(key)
+              ? without(child, rest)
+              : child);
     }
     return new ComposeValue.Mapping(mapping.place(), entries);
   }

@@ -91,11 +91,10 @@ public record ClusterImageEndpoints(ClusterImageIngest images) {
     }
     images.seen(state, chosen).stream()
         .sorted(Comparator.comparing(Image::getCreatedAt, Times::compare).reversed())
-        .forEach(
-            image -> {
-              var shown = isSearch ? ImageTags.among(image, tags) : ImageTags.all(image);
-              list.addImages(ClusterImageIngest.view(state, image, shown));
-            });
+        .forEach(image -> {
+          var shown = isSearch ? ImageTags.among(image, tags) : ImageTags.all(image);
+          list.addImages(ClusterImageIngest.view(state, image, shown));
+        });
     return list.build();
   }
 }

@@ -338,10 +338,8 @@ public final class ClusterImageIngest {
         && state.nodes().values().stream()
             .filter(StoredImages::canHold)
             .map(each -> StoredImages.holder(image, each.getId()))
-            .anyMatch(
-                holder ->
-                    holder.getFailures() == 0
-                        && holder.getState() != HolderState.HOLDER_STATE_COMPLETE)
+            .anyMatch(holder ->
+                holder.getFailures() == 0 && holder.getState() != HolderState.HOLDER_STATE_COMPLETE)
         && image.getHoldersList().stream()
                 .filter(holder -> holder.getState() == HolderState.HOLDER_STATE_COMPLETE)
                 .count()

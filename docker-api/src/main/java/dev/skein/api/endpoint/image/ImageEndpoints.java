@@ -134,11 +134,10 @@ public record ImageEndpoints(LocalNode node, ClusterImageIngest cluster, Instant
         all.values().stream()
             .sorted(Comparator.comparingLong(ImageInfo::getCreated).reversed())
             .toList();
-    return ApiException.parsed(
-        () ->
-            sorted.stream()
-                .filter(ImageFilter.of(request.filters(), sorted, clock.instant()))
-                .toList());
+    return ApiException.parsed(() ->
+        sorted.stream()
+            .filter(ImageFilter.of(request.filters(), sorted, clock.instant()))
+            .toList());
   }
 
   /// A node's image with the names that it has in the cluster.
@@ -176,12 +175,11 @@ public record ImageEndpoints(LocalNode node, ClusterImageIngest cluster, Instant
     var json = ProtoJson.toJson(image);
     json.keySet().retainAll(Set.of("Id", "RepoTags", "RepoDigests", "Size"));
     json.addProperty("Created", Instant.ofEpochSecond(image.getCreated()).toString());
-    INSPECTED.forEach(
-        (own, dockers) -> {
-          if (document.has(own)) {
-            json.add(dockers, document.get(own));
-          }
-        });
+    INSPECTED.forEach((own, dockers) -> {
+      if (document.has(own)) {
+        json.add(dockers, document.get(own));
+      }
+    });
     if (document.get("rootfs") instanceof JsonObject files) {
       var layers = new JsonObject();
       layers.addProperty("Type", "layers");

@@ -25,8 +25,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.List;
 
-/// `/auth` and `/distribution`: the daemon asks a registry for its client. A name
-/// that the cluster has wins over a registry's.
+/// `/auth` and `/distribution`: the daemon asks a registry for its client. A name that the cluster
+/// has wins over a registry's.
 public record RegistryEndpoints(LocalNode node, ClusterImageIngest cluster) {
 
   public List<Operation<?, ?>> operations() {

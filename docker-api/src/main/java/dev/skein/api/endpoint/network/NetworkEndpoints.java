@@ -174,10 +174,9 @@ public record NetworkEndpoints(
 
   private static Optional<NetworkDelta> exactly(List<NetworkDelta> all, String ref) {
     return all.stream()
-        .filter(
-            each ->
-                each.getNetwork().getId().equals(ref)
-                    || each.getNetwork().getSpec().getName().equals(ref))
+        .filter(each ->
+            each.getNetwork().getId().equals(ref)
+                || each.getNetwork().getSpec().getName().equals(ref))
         .findFirst();
   }
 

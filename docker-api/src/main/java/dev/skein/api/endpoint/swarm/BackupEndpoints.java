@@ -98,10 +98,8 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
     Wait.upTo(Duration.ofSeconds(10)).every(LOOK_AGAIN).until(() -> latest.get().isPresent());
     return latest
         .get()
-        .orElseThrow(
-            () ->
-                unavailable(
-                    "this manager is behind the leader: try again, or use another manager"));
+        .orElseThrow(() ->
+            unavailable("this manager is behind the leader: try again, or use another manager"));
   }
 
   private static Response inspect(ApiRequest<BackupRequest> request) {
@@ -119,13 +117,12 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
           "This node is already part of a swarm. Restore on another node, or run \"skein swarm"
               + " leave\" first.");
     }
-    return receive(
-        file -> {
-          var backup = ClusterBackup.read(file, passphrase);
-          var json = ProtoJson.toJson(backup.info());
-          json.addProperty("NodeID", node.restore(restore, backup));
-          return json;
-        });
+    return receive(file -> {
+      var backup = ClusterBackup.read(file, passphrase);
+      var json = ProtoJson.toJson(backup.info());
+      json.addProperty("NodeID", node.restore(restore, backup));
+      return json;
+    });
   }
 
   private static void checkWait(RestoreRequest restore) {
@@ -140,12 +137,11 @@ public record BackupEndpoints(ControlClient control, LocalNode node, InstantSour
     var found = control.get(ObjectKind.OBJECT_KIND_REPOSITORY, request.parameter("id"));
     var name = found.getObject().getRepository().getSpec().getName();
     var backup = ClusterBackup.of(latest(), clock.instant());
-    return reporting(
-        lines -> {
-          Consumer<String> activity =
-              text -> lines.accept(BackupProgress.newBuilder().setActivity(text).build());
-          return BackupProgress.newBuilder().setSnapshotId(node.backUp(backup, name, activity));
-        });
+    return reporting(lines -> {
+      Consumer<String> activity =
+          text -> lines.accept(BackupProgress.newBuilder().setActivity(text).build());
+      return BackupProgress.newBuilder().setSnapshotId(node.backUp(backup, name, activity));
+    });
   }
 
   private Response.Body recover(ApiRequest<RestoreRequest> request) {

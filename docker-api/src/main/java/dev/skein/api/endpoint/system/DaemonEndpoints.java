@@ -110,9 +110,8 @@ public record DaemonEndpoints(
     var separator = new AtomicReference<>("");
     sink.write("[".getBytes(UTF_8));
     node.support()
-        .bundle(
-            file ->
-                sink.write((separator.getAndSet(",") + ProtoJson.toJson(file)).getBytes(UTF_8)));
+        .bundle(file ->
+            sink.write((separator.getAndSet(",") + ProtoJson.toJson(file)).getBytes(UTF_8)));
     sink.write("]".getBytes(UTF_8));
   }
 }

@@ -115,11 +115,10 @@ public record EventEndpoints(ControlClient control, LocalNode node, InstantSourc
             Context.currentContextExecutor(Thread::startVirtualThread));
     for (var body : bodies) {
       var _ =
-          writers.submit(
-              () -> {
-                body.writeTo(sink);
-                return body;
-              });
+          writers.submit(() -> {
+            body.writeTo(sink);
+            return body;
+          });
     }
     for (var left = bodies.size(); left > 0; left--) {
       writers.take().get();

@@ -81,11 +81,10 @@ class ExecStreamTest {
             written.add(new String(bytes, UTF_8));
             connection.cancel(null);
           };
-      connection.call(
-          () -> {
-            answer.dialogue().hold(() -> ByteString.EMPTY, sink);
-            return null;
-          });
+      connection.call(() -> {
+        answer.dialogue().hold(() -> ByteString.EMPTY, sink);
+        return null;
+      });
       assertThat(written).startsWith("$ ");
       cancelled.await();
     } finally {

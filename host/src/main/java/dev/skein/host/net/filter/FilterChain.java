@@ -49,11 +49,8 @@ public record FilterChain(
   public FilterChain withConditions(
       BiFunction<FilterRule, FilterCondition, FilterCondition> change) {
     var changed = new HashMap<>(chains);
-    changed.replaceAll(
-        (_, rules) ->
-            rules.stream()
-                .map(rule -> rule.withConditions(each -> change.apply(rule, each)))
-                .toList());
+    changed.replaceAll((_, rules) ->
+        rules.stream().map(rule -> rule.withConditions(each -> change.apply(rule, each))).toList());
     return new FilterChain(family, table, name, hook, dropsByPolicy, legacy, changed);
   }
 
@@ -107,12 +104,11 @@ public record FilterChain(
 
   private boolean isGeneral(FilterRule rule) {
     return rule.conditions().stream()
-        .allMatch(
-            each ->
-                each.field() == Field.PROTOCOL
-                    || each.field() == Field.FAMILY
-                    || each.equals(NEW)
-                    || (each.equals(TO_LINK_LOCAL) && hook.equals("output")));
+        .allMatch(each ->
+            each.field() == Field.PROTOCOL
+                || each.field() == Field.FAMILY
+                || each.equals(NEW)
+                || (each.equals(TO_LINK_LOCAL) && hook.equals("output")));
   }
 
   /// The rule that accepts or refuses a packet; empty if the packet passes all rules.

@@ -33,8 +33,8 @@ import java.util.stream.Stream;
 ///
 /// The prefix rule chooses the owner. The choice is final once the owner has used the object. Until
 /// then it is provisional, because a first deployment pushes images and copies data before its
-/// stack exists. A provisional owner yields to a stack that fits the name at least as well, or to
-/// a fitting stack in which an admin mounts the volume.
+/// stack exists. A provisional owner yields to a stack that fits the name at least as well, or to a
+/// fitting stack in which an admin mounts the volume.
 public final class OwnerRecords {
   /// The most records in a request's change set. The planner writes the others.
   private static final int PER_REQUEST_MAX = 64;

@@ -75,13 +75,12 @@ public final class VolumeUses {
   /// unless the placeholders would have had to complete the name of another stack.
   Set<String> stacksEverMounting(String name, Owners owners) {
     var all = new TreeSet<>(stacksMounting(name));
-    templates.forEach(
-        (template, users) -> {
-          if (name.startsWith(template.start())
-              && owners.ofVolume(template.start()).equals(owners.ofVolume(name))) {
-            all.addAll(users);
-          }
-        });
+    templates.forEach((template, users) -> {
+      if (name.startsWith(template.start())
+          && owners.ofVolume(template.start()).equals(owners.ofVolume(name))) {
+        all.addAll(users);
+      }
+    });
     return all;
   }
 

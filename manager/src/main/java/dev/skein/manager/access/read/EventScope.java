@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
 /// Filters events for a caller. An event has its object's name and labels, so it is judged without
 /// the object, which may be gone.
 final class EventScope {
-  /// The attributes whose values viewers see. The others are labels, and errors, which may quote
-  /// a spec that is gone.
+  /// The attributes whose values viewers see. The others are labels, and errors, which may quote a
+  /// spec that is gone.
   private static final Pattern SHOWN =
       Pattern.compile(
           "name|job|revision|state|autoscale|schedule(\\.due)?|service\\.(id|name)|node\\.id"

@@ -267,9 +267,8 @@ public final class Redaction {
     return table
         .lines()
         .map(line -> List.of(line.split(" ")))
-        .flatMap(
-            words ->
-                words.stream().skip(1).map(field -> "skein.v1." + words.getFirst() + "." + field))
+        .flatMap(words ->
+            words.stream().skip(1).map(field -> "skein.v1." + words.getFirst() + "." + field))
         .collect(Collectors.toUnmodifiableSet());
   }
 
@@ -312,12 +311,11 @@ public final class Redaction {
     var copy = message.newBuilderForType();
     message
         .getAllFields()
-        .forEach(
-            (field, value) -> {
-              if (!field.isMapField() || keepsNames(field)) {
-                copy.setField(field, redacted(value, field.getFullName()));
-              }
-            });
+        .forEach((field, value) -> {
+          if (!field.isMapField() || keepsNames(field)) {
+            copy.setField(field, redacted(value, field.getFullName()));
+          }
+        });
     return copy.build();
   }
 

@@ -56,12 +56,10 @@ record ProviderSignatures(JWKSet keys) {
         && (critical == null || critical.isEmpty())
         && keys.getKeys().stream()
             .filter(key -> !KeyUse.ENCRYPTION.equals(key.getKeyUse()))
-            .anyMatch(
-                key ->
-                    key instanceof OctetKeyPair pair
-                        && pair.getCurve().equals(Curve.Ed25519)
-                        && pair.getDecodedX().length == Ed25519.PUBLIC_KEY_SIZE
-                        && Ed25519.verify(
-                            signature, 0, pair.getDecodedX(), 0, text, 0, text.length));
+            .anyMatch(key ->
+                key instanceof OctetKeyPair pair
+                    && pair.getCurve().equals(Curve.Ed25519)
+                    && pair.getDecodedX().length == Ed25519.PUBLIC_KEY_SIZE
+                    && Ed25519.verify(signature, 0, pair.getDecodedX(), 0, text, 0, text.length));
   }
 }

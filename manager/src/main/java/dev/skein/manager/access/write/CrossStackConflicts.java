@@ -183,9 +183,8 @@ final class CrossStackConflicts {
 
   private static Stream<Service> users(List<Service> services, ImageName image) {
     return services.stream()
-        .filter(
-            service ->
-                SpecRights.images(service.getSpec()).stream()
-                    .anyMatch(each -> each.fullRepository().equals(image.fullRepository())));
+        .filter(service ->
+            SpecRights.images(service.getSpec()).stream()
+                .anyMatch(each -> each.fullRepository().equals(image.fullRepository())));
   }
 }

@@ -71,9 +71,8 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, DeployerD
       forms.add(member.getSpec());
       member.getRevisionsList().stream()
           .filter(revision -> runs(state, member, revision))
-          .forEach(
-              old ->
-                  forms.add(member.getSpec().toBuilder().setTaskTemplate(old.getTask()).build()));
+          .forEach(old ->
+              forms.add(member.getSpec().toBuilder().setTaskTemplate(old.getTask()).build()));
     }
     var linked = SharedNamespaces.linked(spec, forms).stream().map(ServiceSpec::getName).toList();
     for (var form : forms) {

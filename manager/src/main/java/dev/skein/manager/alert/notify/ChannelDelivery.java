@@ -40,11 +40,10 @@ final class ChannelDelivery {
   void send(AlertChannelSpec channel, AlertMessage message, Instant steady) {
     if (attempt == null && !steady.isBefore(retryAt)) {
       attempt =
-          new FutureTask<>(
-              () -> {
-                sender.send(channel, message);
-                return message;
-              });
+          new FutureTask<>(() -> {
+            sender.send(channel, message);
+            return message;
+          });
       threads.execute(attempt);
     }
   }

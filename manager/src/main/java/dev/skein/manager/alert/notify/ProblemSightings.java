@@ -42,9 +42,8 @@ final class ProblemSightings {
     var ids = causes.stream().map(Problem::getId).collect(Collectors.toSet());
     sightings
         .entrySet()
-        .removeIf(
-            each ->
-                !ids.contains(each.getKey()) && each.getValue().last.plus(after).isBefore(steady));
+        .removeIf(each ->
+            !ids.contains(each.getKey()) && each.getValue().last.plus(after).isBefore(steady));
     for (var cause : causes) {
       var earlier = sightings.get(cause.getId());
       var first =

@@ -125,9 +125,8 @@ final class AlertText {
     if (message.getTest()) {
       paragraphs.add(new Paragraph("This is a test. The cluster's problems will arrive here.", 0));
     }
-    causes.forEach(
-        (cause, followers) ->
-            paragraphs.add(new Paragraph(begun(cause, followers), 1 + followers.size())));
+    causes.forEach((cause, followers) ->
+        paragraphs.add(new Paragraph(begun(cause, followers), 1 + followers.size())));
     message.getRecoveredList().forEach(each -> paragraphs.add(new Paragraph(ended(each), 1)));
     return paragraphs;
   }

@@ -56,11 +56,10 @@ public final class ChannelSender implements AlertSender {
   public void send(AlertChannelSpec channel, AlertMessage message)
       throws IOException, InterruptedException {
     var _ =
-        bounded(
-            () -> {
-              deliver(ChannelAddress.parse(channel.getAddress(), channel.getFormat()), message);
-              return message;
-            });
+        bounded(() -> {
+          deliver(ChannelAddress.parse(channel.getAddress(), channel.getFormat()), message);
+          return message;
+        });
   }
 
   /// Sends any HTTP request within the same limit. No error quotes the request.

@@ -122,14 +122,13 @@ final class PackingInput {
     }
     var asked = NodeRequirements.of(service);
     var homes = asked.homes(state, service.getId());
-    homes.forEach(
-        (slot, home) -> {
-          var bin = bins.get(home.node().getId());
-          // A replica's data keeps the node, unless the replica was scaled away and others remain.
-          if (bin != null && !running.contains(slot) && (slot <= wanted || running.isEmpty())) {
-            bin.keep("%s.%d has its volume data on this node".formatted(name, slot));
-          }
-        });
+    homes.forEach((slot, home) -> {
+      var bin = bins.get(home.node().getId());
+      // A replica's data keeps the node, unless the replica was scaled away and others remain.
+      if (bin != null && !running.contains(slot) && (slot <= wanted || running.isEmpty())) {
+        bin.keep("%s.%d has its volume data on this node".formatted(name, slot));
+      }
+    });
     for (int slot = 1, missing = Math.min(wanted - running.size(), EXPECTED_MAX);
         missing > 0;
         slot++) {
@@ -247,11 +246,9 @@ final class PackingInput {
       var members =
           group.tasks().stream()
               .filter(task -> replicas.containsKey(task.getId()))
-              .filter(
-                  task ->
-                      Replicas.traits(
-                              state, Objects.requireNonNull(state.service(task.getServiceId())))
-                          .isPinned())
+              .filter(task ->
+                  Replicas.traits(state, Objects.requireNonNull(state.service(task.getServiceId())))
+                      .isPinned())
               .map(task -> replicas.remove(task.getId()))
               .sorted(Comparator.comparing(member -> member.name))
               .toList();

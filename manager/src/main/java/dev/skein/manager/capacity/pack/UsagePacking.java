@@ -175,11 +175,9 @@ final class UsagePacking extends BinPacking {
     var causes = new StringJoiner("; ").setEmptyValue("no other node is left");
     allowed.stream()
         .min(Comparator.comparingDouble(bin -> bin.share(item.load, bin.worst(item.load))))
-        .ifPresent(
-            bin ->
-                causes.add(
-                    "%s comes closest, and lacks %s"
-                        .formatted(bin.name, bin.lack(item.load, demand))));
+        .ifPresent(bin ->
+            causes.add(
+                "%s comes closest, and lacks %s".formatted(bin.name, bin.lack(item.load, demand))));
     refusals.forEach((refusal, names) -> causes.add(some(names) + ": " + refusal));
     return "%s fits nowhere (%s)".formatted(item.name, causes);
   }

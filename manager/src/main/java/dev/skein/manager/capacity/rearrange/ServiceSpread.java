@@ -125,12 +125,11 @@ final class ServiceSpread {
   /// The nodes grouped by their value at a level, for each combination of values above it.
   private List<List<List<String>>> groupsAt(int level) {
     var groups = new TreeMap<String, TreeMap<String, List<String>>>();
-    paths.forEach(
-        (id, path) ->
-            groups
-                .computeIfAbsent(String.join("\0", path.subList(0, level)), p -> new TreeMap<>())
-                .computeIfAbsent(path.get(level), v -> new ArrayList<>())
-                .add(id));
+    paths.forEach((id, path) ->
+        groups
+            .computeIfAbsent(String.join("\0", path.subList(0, level)), p -> new TreeMap<>())
+            .computeIfAbsent(path.get(level), v -> new ArrayList<>())
+            .add(id));
     return groups.values().stream()
         .map(children -> List.copyOf(children.values()))
         .filter(children -> children.size() > 1)

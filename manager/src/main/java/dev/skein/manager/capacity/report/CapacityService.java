@@ -96,10 +96,9 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
             named.add(ObjectLookup.service(state, ref));
           }
           var minHistory = Times.duration(history.getMinHistory());
-          return computed(
-              () ->
-                  new CapacityReportBuilder(state, measure(state, history), minHistory)
-                      .of(named.isEmpty() ? state.services().values() : named));
+          return computed(() ->
+              new CapacityReportBuilder(state, measure(state, history), minHistory)
+                  .of(named.isEmpty() ? state.services().values() : named));
         });
   }
 
@@ -147,13 +146,12 @@ public final class CapacityService extends CapacityGrpc.CapacityImplBase {
       asked.addWithout(ObjectLookup.node(state, ref).getId());
     }
     var inventories = inventories(state);
-    return computed(
-        () -> {
-          var demand = measure(state, asked.getHistory()).demand();
-          return UsageConsolidation.of(state, demand, inventories, asked.build()).toBuilder()
-              .addAllWarnings(demand.warnings())
-              .build();
-        });
+    return computed(() -> {
+      var demand = measure(state, asked.getHistory()).demand();
+      return UsageConsolidation.of(state, demand, inventories, asked.build()).toBuilder()
+          .addAllWarnings(demand.warnings())
+          .build();
+    });
   }
 
   /// A node that is too slow to measure its volumes leaves their sizes unknown.

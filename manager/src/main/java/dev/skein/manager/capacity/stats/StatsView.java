@@ -33,16 +33,15 @@ public final class StatsView {
     this.scope = scope;
     this.state = scope.state();
     this.fresh = fresh;
-    fresh.forEach(
-        (nodeId, stats) -> {
-          for (var task : stats.getTasksList()) {
-            var known = state.task(task.getTaskId());
-            // Nodes may only report on their own tasks.
-            if (known != null && known.getNodeId().equals(nodeId)) {
-              tasks.put(task.getTaskId(), task);
-            }
-          }
-        });
+    fresh.forEach((nodeId, stats) -> {
+      for (var task : stats.getTasksList()) {
+        var known = state.task(task.getTaskId());
+        // Nodes may only report on their own tasks.
+        if (known != null && known.getNodeId().equals(nodeId)) {
+          tasks.put(task.getTaskId(), task);
+        }
+      }
+    });
   }
 
   /// Returns the stats of all nodes and services, without tasks.

@@ -21,7 +21,7 @@ import java.util.zip.CRC32;
 /// are its CPUs and memory without its tasks, and its whole traffic. NaN is a gap.
 ///
 /// @param rank from 1; of two records of a step, all managers keep that of the higher rank. A
-///     longer step's rank is the sum of its parts' ranks.
+///   longer step's rank is the sum of its parts' ranks.
 record UsageRecord(RetentionTier tier, long start, int rank, ByteBuffer bytes) {
   static final int FORMAT = 2;
   private static final int HEADER_BYTES = 24;

@@ -50,33 +50,32 @@ final class UsageSample {
         reports.entrySet().stream()
             .filter(each -> each.getValue().hasNode() && sharesMachine(state.node(each.getKey())))
             .count();
-    reports.forEach(
-        (nodeId, report) -> {
-          if (report.hasNode()) {
-            var node = state.node(nodeId);
-            values.put(nodeId, withOwnLoad(node, report));
-            var reporters = sharesMachine(node) ? sharing : 1;
-            add(values, cluster.getId(), partOfTotal(report.getNode(), reporters));
-          }
-          for (var used : report.getTasksList()) {
-            var task = state.task(used.getTaskId());
-            if (task != null) {
-              add(ofTasks, task.getServiceId(), task(used));
-              replicas
-                  .computeIfAbsent(task.getServiceId(), _ -> new LongSummaryStatistics())
-                  .accept(used.getMemoryBytes());
-            }
-          }
-          var countsRequests = report.getNode().hasRequestsPerSecond();
-          for (var traffic : report.getServicesList()) {
-            var mesh = new double[UsageRow.VALUES];
-            mesh[RECEIVED] = (double) traffic.getReceivedBytesPerSecond();
-            mesh[RECEIVED + 1] = (double) traffic.getSentBytesPerSecond();
-            mesh[REQUESTS] = known(countsRequests, traffic.getRequestsPerSecond());
-            mesh[REQUESTS + 1] = known(countsRequests, traffic.getErrorsPerSecond());
-            add(ofMeshes, traffic.getServiceId(), mesh);
-          }
-        });
+    reports.forEach((nodeId, report) -> {
+      if (report.hasNode()) {
+        var node = state.node(nodeId);
+        values.put(nodeId, withOwnLoad(node, report));
+        var reporters = sharesMachine(node) ? sharing : 1;
+        add(values, cluster.getId(), partOfTotal(report.getNode(), reporters));
+      }
+      for (var used : report.getTasksList()) {
+        var task = state.task(used.getTaskId());
+        if (task != null) {
+          add(ofTasks, task.getServiceId(), task(used));
+          replicas
+              .computeIfAbsent(task.getServiceId(), _ -> new LongSummaryStatistics())
+              .accept(used.getMemoryBytes());
+        }
+      }
+      var countsRequests = report.getNode().hasRequestsPerSecond();
+      for (var traffic : report.getServicesList()) {
+        var mesh = new double[UsageRow.VALUES];
+        mesh[RECEIVED] = (double) traffic.getReceivedBytesPerSecond();
+        mesh[RECEIVED + 1] = (double) traffic.getSentBytesPerSecond();
+        mesh[REQUESTS] = known(countsRequests, traffic.getRequestsPerSecond());
+        mesh[REQUESTS + 1] = known(countsRequests, traffic.getErrorsPerSecond());
+        add(ofMeshes, traffic.getServiceId(), mesh);
+      }
+    });
     var zeros = new double[UsageRow.VALUES];
     for (var service : state.services().values()) {
       var used = ofTasks.get(service.getId());

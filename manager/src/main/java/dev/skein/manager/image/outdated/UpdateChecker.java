@@ -49,7 +49,7 @@ public final class UpdateChecker {
   /// Checks the services of a scope, without blocking.
   ///
   /// @param limit after which the result lists the remaining services as unchecked. Their lookups
-  ///     continue, so the next check finds them in the cache.
+  ///   continue, so the next check finds them in the cache.
   public CompletableFuture<OutdatedImageList> check(ReadScope scope, Duration limit) {
     var pushed = new HashMap<String, Image>();
     for (var image : scope.state().objects(Kinds.IMAGE).values()) {

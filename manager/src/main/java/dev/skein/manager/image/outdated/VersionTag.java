@@ -10,7 +10,7 @@ import java.util.regex.Pattern;
 /// A tag that names a version, such as `v1.2`, `16.3-alpine` or `7.2.4-debian-12-r9`. Pure.
 ///
 /// @param form the tag with `#` for each of its `numbers`. Other digits, as in `-pg16`, name a
-///     variant that an update must keep.
+///   variant that an update must keep.
 /// @param numbers those of the version, and then a final build number; never empty
 public record VersionTag(String text, String form, List<Long> numbers) {
   private static final int CHARACTERS_MAX = 128;

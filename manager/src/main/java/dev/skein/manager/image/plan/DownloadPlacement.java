@@ -109,11 +109,10 @@ record DownloadPlacement(
 
   private List<Task> tasksWith(Service service, ImageName name) {
     return state.tasksOfService(service.getId()).stream()
-        .filter(
-            task -> {
-              var revision = SpecRevisions.find(service, task.getSpecVersion());
-              return revision != null && RegistryCopies.pinned(revision.getTask()).contains(name);
-            })
+        .filter(task -> {
+          var revision = SpecRevisions.find(service, task.getSpecVersion());
+          return revision != null && RegistryCopies.pinned(revision.getTask()).contains(name);
+        })
         .toList();
   }
 

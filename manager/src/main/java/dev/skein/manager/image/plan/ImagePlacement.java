@@ -157,11 +157,10 @@ final class ImagePlacement {
     var none = ImageHolder.getDefaultInstance();
     return state.nodes().values().stream()
         .filter(canHold)
-        .filter(
-            node ->
-                holders.containsKey(node.getId())
-                    ? mayTryAgain(holders.get(node.getId()))
-                    : holders.size() < HOLDERS_MAX)
+        .filter(node ->
+            holders.containsKey(node.getId())
+                ? mayTryAgain(holders.get(node.getId()))
+                : holders.size() < HOLDERS_MAX)
         .min(
             Comparator.<Node>comparingInt(
                     node -> holders.getOrDefault(node.getId(), none).getFailures())
@@ -198,10 +197,9 @@ final class ImagePlacement {
         .map(service -> service.getSpec().getTaskTemplate().getContainerSpec().getImage())
         .filter(ImageName::isValid)
         .map(ImageName::parse)
-        .anyMatch(
-            name ->
-                name.digest().equals(image.getId())
-                    || ImageTags.has(image, name.withDigest("").toString()));
+        .anyMatch(name ->
+            name.digest().equals(image.getId())
+                || ImageTags.has(image, name.withDigest("").toString()));
   }
 
   private Set<Blob> blobsOf(String nodeId) {

@@ -118,11 +118,10 @@ public final class RegistryCopyPlanner implements Planner {
           .flatMap(revision -> RegistryCopies.pinned(revision.getTask()).stream())
           .filter(name -> StoredImages.find(state, name) == null)
           .flatMap(name -> nodes.keySet().stream().map(each -> record(service, each, name)))
-          .filter(
-              copy ->
-                  // A copy outlasts the outage or drain of the nodes that can run the service.
-                  state.objects(Kinds.REGISTRY_COPY).get(copy.getId()) != null
-                      || canRun(service, nodes.getOrDefault(copy.getArchitecture(), List.of())))
+          .filter(copy ->
+              // A copy outlasts the outage or drain of the nodes that can run the service.
+              state.objects(Kinds.REGISTRY_COPY).get(copy.getId()) != null
+                  || canRun(service, nodes.getOrDefault(copy.getArchitecture(), List.of())))
           .forEach(copy -> wanted.put(copy.getId(), copy));
     }
     return wanted;

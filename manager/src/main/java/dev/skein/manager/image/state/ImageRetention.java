@@ -119,10 +119,9 @@ public final class ImageRetention {
   private Set<Long> pushesInUse(Image image) {
     var isPinned = used.contains(image.getId());
     return ImageTags.deployed(image)
-        .filter(
-            tag ->
-                used.contains(tag.name())
-                    || (isPinned && used.contains(tag.name() + "@" + image.getId())))
+        .filter(tag ->
+            used.contains(tag.name())
+                || (isPinned && used.contains(tag.name() + "@" + image.getId())))
         .map(ImageTags.Deployed::push)
         .collect(Collectors.toCollection(HashSet::new));
   }

@@ -73,12 +73,11 @@ public final class RegistryCopies {
   public static Stream<SpecRevision> revisionsInUse(ClusterState state, Service service) {
     var earlier =
         service.getRevisionsList().stream()
-            .filter(
-                revision ->
-                    state.tasksOfService(service.getId()).stream()
-                        .filter(TaskStates::wantsToRun)
-                        .map(Task::getSpecVersion)
-                        .anyMatch(version -> version == revision.getVersion()));
+            .filter(revision ->
+                state.tasksOfService(service.getId()).stream()
+                    .filter(TaskStates::wantsToRun)
+                    .map(Task::getSpecVersion)
+                    .anyMatch(version -> version == revision.getVersion()));
     return Stream.concat(Stream.of(SpecRevisions.current(service)), earlier);
   }
 

@@ -50,18 +50,16 @@ public final class ServiceImages {
   public static RegistryAuth authFor(ClusterState state, String nodeId, String taskId) {
     return Optional.ofNullable(state.task(taskId))
         .filter(task -> task.getNodeId().equals(nodeId) && awaitsImage(task))
-        .or(
-            () ->
-                Migrations.arrivingOn(state, nodeId)
-                    .filter(task -> task.getId().equals(taskId))
-                    .findAny())
+        .or(() ->
+            Migrations.arrivingOn(state, nodeId)
+                .filter(task -> task.getId().equals(taskId))
+                .findAny())
         .flatMap(task -> auth(state.service(task.getServiceId()), task))
-        .or(
-            () ->
-                VolumeStandbys.servicesOn(state, nodeId)
-                    .filter(service -> service.getId().equals(taskId))
-                    .findAny()
-                    .flatMap(service -> auth(service, service.getSpec().getTaskTemplate())))
+        .or(() ->
+            VolumeStandbys.servicesOn(state, nodeId)
+                .filter(service -> service.getId().equals(taskId))
+                .findAny()
+                .flatMap(service -> auth(service, service.getSpec().getTaskTemplate())))
         .or(() -> RegistryCopies.login(state, nodeId, taskId))
         .orElse(RegistryAuth.getDefaultInstance());
   }

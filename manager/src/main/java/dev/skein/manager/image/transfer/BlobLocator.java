@@ -123,14 +123,13 @@ public final class BlobLocator {
     }
     var key = Sha256.hex(request.getRepository().getBytes(UTF_8)) + "/" + request.getDigest();
     var holders = new ArrayList<String>();
-    cached.forEach(
-        (holder, blobs) -> {
-          if (request.getFailedList().contains(holder)) {
-            blobs.remove(key);
-          } else if (blobs.contains(key)) {
-            holders.add(holder);
-          }
-        });
+    cached.forEach((holder, blobs) -> {
+      if (request.getFailedList().contains(holder)) {
+        blobs.remove(key);
+      } else if (blobs.contains(key)) {
+        holders.add(holder);
+      }
+    });
     var up =
         peers(state, holders.stream(), nodeId)
             .filter(peer -> !peer.getDown())
@@ -172,14 +171,13 @@ public final class BlobLocator {
         .filter(id -> !id.equals(caller))
         .sorted(Comparator.comparing(id -> Sha256.hex((caller + id).getBytes(UTF_8))))
         .flatMap(id -> Stream.ofNullable(state.node(id)))
-        .map(
-            node ->
-                Peer.newBuilder()
-                    .setNodeId(node.getId())
-                    .setName(node.getDescription().getHostname())
-                    .setAddr(node.getStatus().getAddr())
-                    .setPort(ports.getOrDefault(node.getId(), 0))
-                    .setDown(NodeStates.isDown(node))
-                    .build());
+        .map(node ->
+            Peer.newBuilder()
+                .setNodeId(node.getId())
+                .setName(node.getDescription().getHostname())
+                .setAddr(node.getStatus().getAddr())
+                .setPort(ports.getOrDefault(node.getId(), 0))
+                .setDown(NodeStates.isDown(node))
+                .build());
   }
 }

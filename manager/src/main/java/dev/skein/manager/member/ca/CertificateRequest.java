@@ -26,6 +26,7 @@ import org.bouncycastle.pkcs.jcajce.JcaPKCS10CertificationRequestBuilder;
 public final class CertificateRequest {
 
   static final String SIGNATURE = "SHA256withECDSA";
+
   /// Generates keys, signs and verifies.
   static final Provider PROVIDER = BoringSsl.orJavas("SunEC");
 

@@ -42,7 +42,7 @@ public record JoinToken(String digest, String secret) {
   /// Parses a join token.
   ///
   /// @throws IllegalArgumentException if `text` is malformed; the message omits it, because it is
-  ///     secret
+  ///   secret
   public static JoinToken parse(String text) {
     var dash = text.lastIndexOf('-');
     if (!text.startsWith(PREFIX) || dash <= PREFIX.length()) {

@@ -64,7 +64,7 @@ public final class PemChainReader {
   /// Reads a secret's data.
   ///
   /// @throws IllegalArgumentException if nodes can't serve it. The message continues a sentence
-  ///     that begins with the file's name, and contains no part of a key.
+  ///   that begins with the file's name, and contains no part of a key.
   public static CertificateBundle read(ByteString data) {
     if (data.size() > BYTES_MAX) {
       throw new IllegalArgumentException("is longer than %d bytes".formatted(BYTES_MAX));

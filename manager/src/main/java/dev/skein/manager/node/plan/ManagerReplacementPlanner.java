@@ -17,9 +17,9 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 
-/// Lets the autopilot replace a manager that has failed for long. It promotes a worker first,
-/// and demotes the dead manager only when that worker votes, so a failed promotion leaves the
-/// managers as they were. It changes only the nodes' specs, as an admin would, and removes no node.
+/// Lets the autopilot replace a manager that has failed for long. It promotes a worker first, and
+/// demotes the dead manager only when that worker votes, so a failed promotion leaves the managers
+/// as they were. It changes only the nodes' specs, as an admin would, and removes no node.
 public final class ManagerReplacementPlanner implements Planner {
   /// How long a worker may take to become a manager.
   static final Duration PROMOTION_PATIENCE = Duration.ofMinutes(5);

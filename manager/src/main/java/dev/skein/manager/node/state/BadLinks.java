@@ -48,27 +48,25 @@ public final class BadLinks {
     }
     var isEncrypted = ClusterTunnel.phase(state) == TunnelPhase.TUNNEL_PHASE_ON;
     var missedBy = new TreeMap<String, SortedSet<String>>();
-    settled.forEach(
-        (id, node) -> {
-          var told = node.getDescription();
-          told.getChecks().getSilentPeersList().stream()
-              .map(byAddress::get)
-              .filter(Objects::nonNull)
-              .forEach(peer -> missedBy.computeIfAbsent(peer, _ -> new TreeSet<>()).add(id));
-          told.getChecks().getLossyPeersList().forEach(it -> link(lossy, id, byAddress.get(it)));
-          if (isEncrypted) {
-            told.getTunnel().getUnreachedNodeIdsList().forEach(it -> link(cut, id, it));
-          }
-        });
+    settled.forEach((id, node) -> {
+      var told = node.getDescription();
+      told.getChecks().getSilentPeersList().stream()
+          .map(byAddress::get)
+          .filter(Objects::nonNull)
+          .forEach(peer -> missedBy.computeIfAbsent(peer, _ -> new TreeSet<>()).add(id));
+      told.getChecks().getLossyPeersList().forEach(it -> link(lossy, id, byAddress.get(it)));
+      if (isEncrypted) {
+        told.getTunnel().getUnreachedNodeIdsList().forEach(it -> link(cut, id, it));
+      }
+    });
     var reporters = missedBy.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
     // In a large cluster, only one end of a link may probe it. All that probe a dead node miss it.
     var isLarge = settled.size() > PROBED_MAX + 1;
-    missedBy.forEach(
-        (id, peers) -> {
-          if (reporters.contains(id) || (isLarge && peers.size() == 1)) {
-            peers.forEach(peer -> link(cut, peer, id));
-          }
-        });
+    missedBy.forEach((id, peers) -> {
+      if (reporters.contains(id) || (isLarge && peers.size() == 1)) {
+        peers.forEach(peer -> link(cut, peer, id));
+      }
+    });
   }
 
   /// From when a ready node's links count.

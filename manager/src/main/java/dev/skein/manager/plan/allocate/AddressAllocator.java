@@ -217,10 +217,9 @@ final class AddressAllocator {
           state.services().values().stream()
               .flatMap(service -> service.getIdentitiesList().stream())
               .flatMap(identity -> identity.getAttachmentsList().stream())
-              .flatMap(
-                  each ->
-                      each.getAddressesList().stream()
-                          .map(address -> UniqueClaims.in(each.getNetworkId(), address)))
+              .flatMap(each ->
+                  each.getAddressesList().stream()
+                      .map(address -> UniqueClaims.in(each.getNetworkId(), address)))
               .collect(Collectors.toSet());
     }
     return keptBySlots;

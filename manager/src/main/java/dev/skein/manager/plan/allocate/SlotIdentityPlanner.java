@@ -105,17 +105,16 @@ public final class SlotIdentityPlanner implements Planner {
         started.computeIfAbsent(Slot.of(task), _ -> new ArrayList<>(1)).add(task);
       }
     }
-    started.forEach(
-        (slot, tasks) -> {
-          var known = identities.getOrDefault(slot, SlotIdentity.getDefaultInstance());
-          var identity = after(state, service, known, SlotHistory.of(tasks).tasks().getLast());
-          var isEmpty = identity.getHostname().isEmpty() && identity.getAttachmentsCount() == 0;
-          if (isEmpty) {
-            identities.remove(slot);
-          } else if (identities.containsKey(slot) || identities.size() < IDENTITIES_MAX) {
-            identities.put(slot, identity.setSlot(slot.number()).setNodeId(slot.nodeId()).build());
-          }
-        });
+    started.forEach((slot, tasks) -> {
+      var known = identities.getOrDefault(slot, SlotIdentity.getDefaultInstance());
+      var identity = after(state, service, known, SlotHistory.of(tasks).tasks().getLast());
+      var isEmpty = identity.getHostname().isEmpty() && identity.getAttachmentsCount() == 0;
+      if (isEmpty) {
+        identities.remove(slot);
+      } else if (identities.containsKey(slot) || identities.size() < IDENTITIES_MAX) {
+        identities.put(slot, identity.setSlot(slot.number()).setNodeId(slot.nodeId()).build());
+      }
+    });
     return List.copyOf(identities.values());
   }
 

@@ -58,8 +58,7 @@ public record FeatureLevelPlanner(int program) implements Planner {
 
   private static Stream<Node> managers(ClusterState state) {
     return state.nodes().values().stream()
-        .filter(
-            node ->
-                node.hasManagerStatus() || node.getSpec().getRole() == NodeRole.NODE_ROLE_MANAGER);
+        .filter(node ->
+            node.hasManagerStatus() || node.getSpec().getRole() == NodeRole.NODE_ROLE_MANAGER);
   }
 }

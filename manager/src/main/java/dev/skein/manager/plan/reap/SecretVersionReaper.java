@@ -72,13 +72,11 @@ public final class SecretVersionReaper implements Planner {
     var running =
         service.getRevisionsList().stream()
             .filter(revision -> !FileReference.of(revision.getTask()).isEmpty())
-            .filter(
-                revision ->
-                    state.tasksOfService(service.getId()).stream()
-                        .anyMatch(
-                            task ->
-                                task.getSpecVersion() == revision.getVersion()
-                                    && TaskStates.wantsToRun(task)));
+            .filter(revision ->
+                state.tasksOfService(service.getId()).stream()
+                    .anyMatch(task ->
+                        task.getSpecVersion() == revision.getVersion()
+                            && TaskStates.wantsToRun(task)));
     return Stream.concat(
         Stream.of(service.getSpec().getTaskTemplate(), service.getPreviousSpec().getTaskTemplate()),
         running.map(SpecRevision::getTask));

@@ -58,13 +58,12 @@ public final class NodeLossTrial {
     lastChanges = applied.changes();
     var _ = scheduler.plan(copy, dirty, now);
     var stranded = new LinkedHashMap<Task, String>();
-    successors.forEach(
-        (task, successor) -> {
-          var reason = shortage(copy, task, successor);
-          if (reason != null) {
-            stranded.put(task, reason);
-          }
-        });
+    successors.forEach((task, successor) -> {
+      var reason = shortage(copy, task, successor);
+      if (reason != null) {
+        stranded.put(task, reason);
+      }
+    });
     return stranded;
   }
 

@@ -184,10 +184,9 @@ public final class SharedVolumeAffinity {
     coming.getServicesList().forEach(each -> specs.put(each.getSpec().getName(), each.getSpec()));
     // `--volume-roaming` also releases a task for which a deployment waits.
     Stacks.members(state, Kinds.SERVICE, stack)
-        .forEach(
-            (name, service) ->
-                specs.merge(
-                    name, service.getSpec(), (next, now) -> now.getVolumeRoaming() ? now : next));
+        .forEach((name, service) ->
+            specs.merge(
+                name, service.getSpec(), (next, now) -> now.getVolumeRoaming() ? now : next));
     members.put(stack, specs.values());
     return new SharedVolumes(NamespaceAffinity.withNamespaceVolumes(specs.values()));
   }
@@ -215,10 +214,9 @@ public final class SharedVolumeAffinity {
         .map(state::node)
         .filter(Objects::nonNull)
         // Namespaces hold no data, so their tasks leave a drained node one after the other.
-        .filter(
-            node ->
-                !NodeRequirements.isDrained(node)
-                    || !sharer.volume().startsWith(NamespaceAffinity.NAMESPACES))
+        .filter(node ->
+            !NodeRequirements.isDrained(node)
+                || !sharer.volume().startsWith(NamespaceAffinity.NAMESPACES))
         .filter(requirements(spec)::constraintsHold);
   }
 

@@ -25,8 +25,8 @@ import org.jspecify.annotations.Nullable;
 /// the best one found: usually about one node for each task. A node without room is dropped, so
 /// each is refused only once.
 ///
-/// A task that is being replaced does not count, so that a start-first update keeps the spread.
-/// The members of a clustered workload count as one service, and are never packed.
+/// A task that is being replaced does not count, so that a start-first update keeps the spread. The
+/// members of a clustered workload count as one service, and are never packed.
 final class SpreadTree {
   private final NodeReservations.Group group;
   private final List<String> serviceIds;

@@ -26,35 +26,33 @@ record Acme4jServer(AcmeClient client) implements AcmeServer {
   @Override
   public String register(String key, String email) throws AcmeFailure {
     var contacts = email.isEmpty() ? List.<String>of() : List.of("mailto:" + email);
-    return client.call(
-        session -> {
-          var builder = new AccountBuilder().agreeToTermsOfService().useKeyPair(Pem.keyPair(key));
-          contacts.forEach(builder::addContact);
-          var login = builder.createLogin(session);
-          var known = login.getAccount().getContacts().stream().map(URI::toString).toList();
-          if (!known.equals(contacts)) {
-            // Account.modify() can't remove the last address.
-            try (var connection = session.connect()) {
-              var claims = new JSONBuilder().array("contact", contacts);
-              connection.sendSignedRequest(login.getAccountLocation(), claims, login);
-            }
-          }
-          return login.getAccountLocation().toString();
-        });
+    return client.call(session -> {
+      var builder = new AccountBuilder().agreeToTermsOfService().useKeyPair(Pem.keyPair(key));
+      contacts.forEach(builder::addContact);
+      var login = builder.createLogin(session);
+      var known = login.getAccount().getContacts().stream().map(URI::toString).toList();
+      if (!known.equals(contacts)) {
+        // Account.modify() can't remove the last address.
+        try (var connection = session.connect()) {
+          var claims = new JSONBuilder().array("contact", contacts);
+          connection.sendSignedRequest(login.getAccountLocation(), claims, login);
+        }
+      }
+      return login.getAccountLocation().toString();
+    });
   }
 
   @Override
   public String order(AcmeAccount account, String host, @Nullable String replaced)
       throws AcmeFailure {
     try {
-      return client.call(
-          session -> {
-            var order = login(session, account).newOrder().domain(host);
-            if (replaced != null && givesHints(session)) {
-              order.replaces(Pem.certificates(replaced).getFirst());
-            }
-            return order.create().getLocation().toString();
-          });
+      return client.call(session -> {
+        var order = login(session, account).newOrder().domain(host);
+        if (replaced != null && givesHints(session)) {
+          order.replaces(Pem.certificates(replaced).getFirst());
+        }
+        return order.create().getLocation().toString();
+      });
     } catch (AcmeFailure failure) {
       // A lost order may have replaced the certificate already, or it belongs to a former account.
       if (replaced != null && failure.kind == Kind.REFUSED) {
@@ -111,37 +109,33 @@ record Acme4jServer(AcmeClient client) implements AcmeServer {
 
   @Override
   public void trigger(AcmeAccount account, String url, boolean byDns) throws AcmeFailure {
-    client.call(
-        session -> {
-          challenge(bind(session, account, url), byDns).trigger();
-          return url;
-        });
+    client.call(session -> {
+      challenge(bind(session, account, url), byDns).trigger();
+      return url;
+    });
   }
 
   @Override
   public void finish(AcmeAccount account, String url, String key) throws AcmeFailure {
-    client.call(
-        session -> {
-          bind(session, account, url).execute(Pem.keyPair(key));
-          return url;
-        });
+    client.call(session -> {
+      bind(session, account, url).execute(Pem.keyPair(key));
+      return url;
+    });
   }
 
   @Override
   public Optional<Hint> hint(String chain) throws AcmeFailure {
-    return client.call(
-        session -> {
-          if (!givesHints(session)) {
-            return Optional.empty();
-          }
-          // The request is not signed, so any login works.
-          var anyone =
-              session.login(session.getServerUri().toURL(), CertificateRequest.newKeyPair());
-          var info = anyone.bindRenewalInfo(Pem.certificates(chain).getFirst());
-          var retryAt = info.fetch().orElse(null);
-          return Optional.of(
-              new Hint(info.getSuggestedWindowStart(), info.getSuggestedWindowEnd(), retryAt));
-        });
+    return client.call(session -> {
+      if (!givesHints(session)) {
+        return Optional.empty();
+      }
+      // The request is not signed, so any login works.
+      var anyone = session.login(session.getServerUri().toURL(), CertificateRequest.newKeyPair());
+      var info = anyone.bindRenewalInfo(Pem.certificates(chain).getFirst());
+      var retryAt = info.fetch().orElse(null);
+      return Optional.of(
+          new Hint(info.getSuggestedWindowStart(), info.getSuggestedWindowEnd(), retryAt));
+    });
   }
 
   private static boolean givesHints(Session session) throws AcmeException {

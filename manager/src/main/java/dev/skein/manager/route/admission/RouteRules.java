@@ -184,11 +184,10 @@ public final class RouteRules {
     spec.getLabelsMap().keySet().stream()
         .filter(key -> LetterCase.lower(key).startsWith("skein.rout") && !LabelRoutes.isKey(key))
         .sorted()
-        .forEach(
-            key ->
-                warnings.add(
-                    "the label %s makes no route: name it skein.route or skein.route.NAME"
-                        .formatted(UserText.oneLine(key))));
+        .forEach(key ->
+            warnings.add(
+                "the label %s makes no route: name it skein.route or skein.route.NAME"
+                    .formatted(UserText.oneLine(key))));
     if (spec.getTaskTemplate().getContainerSpec().getLabelsMap().keySet().stream()
         .anyMatch(LabelRoutes::isKey)) {
       warnings.add(
@@ -208,18 +207,16 @@ public final class RouteRules {
     }
     spec.getRoutesList().stream()
         .filter(Route::hasMaintenance)
-        .map(
-            route ->
-                "route %s is in maintenance: its visitors get the status 503"
-                    .formatted(Routes.address(route)))
+        .map(route ->
+            "route %s is in maintenance: its visitors get the status 503"
+                .formatted(Routes.address(route)))
         .forEach(warnings::add);
     if (isOnHostNetwork
         && spec.getRoutesList().stream()
-            .anyMatch(
-                each ->
-                    each.getAllowCount() > 0
-                        || !each.getBasicAuthSecret().isEmpty()
-                        || each.hasForwardAuth())) {
+            .anyMatch(each ->
+                each.getAllowCount() > 0
+                    || !each.getBasicAuthSecret().isEmpty()
+                    || each.hasForwardAuth())) {
       warnings.add(
           "tasks on the network host can be reached past a route's allow and basic-auth, and past"
               + " forward-auth: use another network, or close their ports with a firewall");
@@ -229,11 +226,10 @@ public final class RouteRules {
         .filter(route -> Routes.tls(route) == RouteTls.ROUTE_TLS_ACME)
         .filter(_ -> !config.getAcme().getAgreeTerms())
         .findFirst()
-        .ifPresent(
-            route ->
-                warnings.add(
-                    "%s gets no certificate that browsers trust until you agree to the CA's terms: run \"skein swarm update --acme-agree-terms --acme-email ADDRESS\""
-                        .formatted(route.getHost())));
+        .ifPresent(route ->
+            warnings.add(
+                "%s gets no certificate that browsers trust until you agree to the CA's terms: run \"skein swarm update --acme-agree-terms --acme-email ADDRESS\""
+                    .formatted(route.getHost())));
     var chosen =
         state.nodes().values().stream()
             .filter(node -> ClusterRoutes.isChosen(state, node))

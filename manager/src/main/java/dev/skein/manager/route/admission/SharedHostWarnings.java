@@ -121,25 +121,24 @@ public final class SharedHostWarnings {
           .ifPresent(login -> logins.merge(login, use.isAsked(), Boolean::logicalOr));
     }
     var warnings = Stream.<String>builder();
-    logins.forEach(
-        (login, isGuardAsked) -> {
-          var serving = uses.stream().filter(use -> use.host().equals(login.host())).toList();
-          var isAsked = isGuardAsked || serving.stream().anyMatch(Use::isAsked);
-          var receivers =
-              uses.stream()
-                  .filter(use -> (isAsked || use.isAsked()) && isUnder(use.host(), login.domain()))
-                  .filter(use -> serving.stream().noneMatch(it -> it.stack().equals(use.stack())))
-                  .filter(use -> !StackDeployers.of(state, use.stack()).isEmpty())
-                  .map(use -> "%s (%s)".formatted(use.host(), use.owner()))
-                  .distinct()
-                  .sorted()
-                  .toList();
-          if (!receivers.isEmpty()) {
-            warnings.add(
-                "a login cookie of %s for the domain %s also reaches the deployers of %s: move those routes to another domain, and restrict the deployers with \"skein user update USER --route-host-add HOST\""
-                    .formatted(login.host(), login.domain(), UserText.some(receivers, NAMED_MAX)));
-          }
-        });
+    logins.forEach((login, isGuardAsked) -> {
+      var serving = uses.stream().filter(use -> use.host().equals(login.host())).toList();
+      var isAsked = isGuardAsked || serving.stream().anyMatch(Use::isAsked);
+      var receivers =
+          uses.stream()
+              .filter(use -> (isAsked || use.isAsked()) && isUnder(use.host(), login.domain()))
+              .filter(use -> serving.stream().noneMatch(it -> it.stack().equals(use.stack())))
+              .filter(use -> !StackDeployers.of(state, use.stack()).isEmpty())
+              .map(use -> "%s (%s)".formatted(use.host(), use.owner()))
+              .distinct()
+              .sorted()
+              .toList();
+      if (!receivers.isEmpty()) {
+        warnings.add(
+            "a login cookie of %s for the domain %s also reaches the deployers of %s: move those routes to another domain, and restrict the deployers with \"skein user update USER --route-host-add HOST\""
+                .formatted(login.host(), login.domain(), UserText.some(receivers, NAMED_MAX)));
+      }
+    });
     return warnings.build();
   }
 }

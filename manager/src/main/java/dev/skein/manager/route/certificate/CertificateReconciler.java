@@ -84,15 +84,13 @@ public final class CertificateReconciler extends LeaderThread {
   private static boolean matters(WatchEvent event) {
     return !(event instanceof Commit commit)
         || commit.changes().stream()
-            .anyMatch(
-                change ->
-                    change.of(Kinds.SERVICE)
-                            instanceof ObjectChange<Service>(_, var before, var after)
-                        ? !RouteReferences.of(before).equals(RouteReferences.of(after))
-                        : change.is(Kinds.CERTIFICATE)
-                            || change.is(Kinds.CLUSTER)
-                            || (change.is(Kinds.SECRET)
-                                && !commit.after().objects(Kinds.CERTIFICATE).isEmpty()));
+            .anyMatch(change ->
+                change.of(Kinds.SERVICE) instanceof ObjectChange<Service>(_, var before, var after)
+                    ? !RouteReferences.of(before).equals(RouteReferences.of(after))
+                    : change.is(Kinds.CERTIFICATE)
+                        || change.is(Kinds.CLUSTER)
+                        || (change.is(Kinds.SECRET)
+                            && !commit.after().objects(Kinds.CERTIFICATE).isEmpty()));
   }
 
   /// Takes all due steps, and returns when to check again, or null to wait for a change.

@@ -27,48 +27,46 @@ public final class GuardProblems {
     return RouteReferences.of(service).stream()
         .filter(Route::hasForwardAuth)
         .filter(route -> seen.answers().unguarded().contains(Routes.address(route)))
-        .map(
-            route ->
-                Problems.degraded(
-                        ProblemType.PROBLEM_TYPE_AUTHENTICATOR_OPEN,
-                        "route",
-                        Routes.address(route),
-                        "The authenticator of route %s lets a stranger in: %s answers a request without a login with success."
-                            .formatted(
-                                Routes.address(route),
-                                AuthAddress.of(route).host() + AuthAddress.of(route).path()),
-                        "Check the path in forward-auth and the authenticator's rules. If the route"
-                            + " is meant to be public, mute this with \"skein alert mute\".")
-                    .setService(service.getSpec().getName())
-                    .build());
+        .map(route ->
+            Problems.degraded(
+                    ProblemType.PROBLEM_TYPE_AUTHENTICATOR_OPEN,
+                    "route",
+                    Routes.address(route),
+                    "The authenticator of route %s lets a stranger in: %s answers a request without a login with success."
+                        .formatted(
+                            Routes.address(route),
+                            AuthAddress.of(route).host() + AuthAddress.of(route).path()),
+                    "Check the path in forward-auth and the authenticator's rules. If the route"
+                        + " is meant to be public, mute this with \"skein alert mute\".")
+                .setService(service.getSpec().getName())
+                .build());
   }
 
   private static Stream<Problem> bypasses(Service service) {
     var name = service.getSpec().getName();
     return OpenAddresses.publicPorts(service).stream()
-        .mapMulti(
-            (port, found) -> {
-              var route = OpenAddresses.bypassed(service, port);
-              if (route == null) {
-                return;
-              }
-              var cause =
-                  "Anybody reaches service %s at port %d, past the guard of route %s.%s"
-                      .formatted(
-                          name,
-                          port.getPublishedPort(),
-                          Routes.address(route),
-                          Routes.namesUser(route)
-                              ? " A client can forge the headers that name the user there."
-                              : "");
-              var repair =
-                  "Run \"skein service update --publish-rm %d %s\", or give the port allow=CIDR."
-                      .formatted(port.getTargetPort(), name);
-              found.accept(
-                  Problems.degraded(
-                          ProblemType.PROBLEM_TYPE_GUARD_BYPASSED, "service", name, cause, repair)
-                      .setService(name)
-                      .build());
-            });
+        .mapMulti((port, found) -> {
+          var route = OpenAddresses.bypassed(service, port);
+          if (route == null) {
+            return;
+          }
+          var cause =
+              "Anybody reaches service %s at port %d, past the guard of route %s.%s"
+                  .formatted(
+                      name,
+                      port.getPublishedPort(),
+                      Routes.address(route),
+                      Routes.namesUser(route)
+                          ? " A client can forge the headers that name the user there."
+                          : "");
+          var repair =
+              "Run \"skein service update --publish-rm %d %s\", or give the port allow=CIDR."
+                  .formatted(port.getTargetPort(), name);
+          found.accept(
+              Problems.degraded(
+                      ProblemType.PROBLEM_TYPE_GUARD_BYPASSED, "service", name, cause, repair)
+                  .setService(name)
+                  .build());
+        });
   }
 }

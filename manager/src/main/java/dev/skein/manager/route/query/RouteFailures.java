@@ -68,13 +68,12 @@ final class RouteFailures {
     var merged = new LinkedHashMap<String, RouteFailure>();
     byRoute.getOrDefault(List.of(serviceId, Routes.address(route)), List.of()).stream()
         .sorted(Comparator.comparing(RouteFailure::getTime, Times::compare).reversed())
-        .forEach(
-            each ->
-                merged.merge(
-                    each.getStatus() + each.getCause(),
-                    each,
-                    (later, other) ->
-                        later.toBuilder().setCount(later.getCount() + other.getCount()).build()));
+        .forEach(each ->
+            merged.merge(
+                each.getStatus() + each.getCause(),
+                each,
+                (later, other) ->
+                    later.toBuilder().setCount(later.getCount() + other.getCount()).build()));
     return merged.values().stream().limit(SHOWN_MAX).toList();
   }
 }

@@ -126,17 +126,14 @@ public final class RouteListing {
     var own =
         all.stream()
             .filter(each -> each.getKind().equals("route"))
-            .filter(
-                each ->
-                    each.getType() == ProblemType.PROBLEM_TYPE_ROUTE_CERTIFICATE
-                        ? each.getName().split("/", 2)[0].equals(route.getHost())
-                        : each.getName().equals(Routes.address(route)));
+            .filter(each ->
+                each.getType() == ProblemType.PROBLEM_TYPE_ROUTE_CERTIFICATE
+                    ? each.getName().split("/", 2)[0].equals(route.getHost())
+                    : each.getName().equals(Routes.address(route)));
     var ofReplicas =
         all.stream()
-            .filter(
-                it ->
-                    it.getType() == ProblemType.PROBLEM_TYPE_REPLICAS_FAILING
-                        && !route.hasRedirect());
+            .filter(it ->
+                it.getType() == ProblemType.PROBLEM_TYPE_REPLICAS_FAILING && !route.hasRedirect());
     return Stream.concat(Stream.concat(own, ofReplicas), ofProxies.stream())
         .limit(PROBLEMS_MAX)
         .toList();

@@ -210,12 +210,11 @@ public final class RouteProblems {
   private String describeEjection(String address, Service service, List<Task> ejected) {
     var names =
         ejected.stream()
-            .map(
-                task ->
-                    "%s on node %s"
-                        .formatted(
-                            Slot.of(task).name(state, service),
-                            NodeNames.ofId(state, task.getNodeId())))
+            .map(task ->
+                "%s on node %s"
+                    .formatted(
+                        Slot.of(task).name(state, service),
+                        NodeNames.ofId(state, task.getNodeId())))
             .toList();
     return "Route %s has repeatedly ejected %s %s for failing far more requests than the others."
         .formatted(

@@ -164,16 +164,15 @@ public final class RoutingFeed implements NodeFeed {
   /// The connected serving nodes that may not yet serve what the commit at `index` changed.
   public List<String> unconfirmed(long index) {
     var behind = new ArrayList<String>();
-    serving.forEach(
-        (nodeId, progress) -> {
-          var hasAll =
-              state.index() >= index
-                  && progress.applied == progress.sent
-                  && !unsettled.contains(nodeId);
-          if (!hasAll && progress.applied < index) {
-            behind.add(nodeId);
-          }
-        });
+    serving.forEach((nodeId, progress) -> {
+      var hasAll =
+          state.index() >= index
+              && progress.applied == progress.sent
+              && !unsettled.contains(nodeId);
+      if (!hasAll && progress.applied < index) {
+        behind.add(nodeId);
+      }
+    });
     return behind;
   }
 }

@@ -76,21 +76,20 @@ public final class RouteTable {
     return byHost.containsKey(wildcard(host(address)));
   }
 
-  /// Returns addresses that stand for all requests: in each of the tables, any request has the
-  /// same route as one of them.
+  /// Returns addresses that stand for all requests: in each of the tables, any request has the same
+  /// route as one of them.
   public static SortedSet<String> addresses(List<RouteTable> tables) {
     var addresses = new TreeSet<String>();
     for (var table : tables) {
-      table.byHost.forEach(
-          (host, paths) -> {
-            paths.values().forEach(entry -> addresses.add(Routes.address(entry.route)));
-            for (var other : tables) {
-              var shadowed = other.byHost.get(wildcard(host));
-              if (shadowed != null) {
-                shadowed.keySet().forEach(path -> addresses.add(host + path));
-              }
-            }
-          });
+      table.byHost.forEach((host, paths) -> {
+        paths.values().forEach(entry -> addresses.add(Routes.address(entry.route)));
+        for (var other : tables) {
+          var shadowed = other.byHost.get(wildcard(host));
+          if (shadowed != null) {
+            shadowed.keySet().forEach(path -> addresses.add(host + path));
+          }
+        }
+      });
     }
     return addresses;
   }

@@ -132,10 +132,9 @@ public final class TraefikHints {
       var kind = guard.replaceFirst("=.*", "=");
       var differs =
           before.keySet().stream()
-              .anyMatch(
-                  key ->
-                      key.startsWith(kind)
-                          && router.guards().stream().noneMatch(key::equalsIgnoreCase));
+              .anyMatch(key ->
+                  key.startsWith(kind)
+                      && router.guards().stream().noneMatch(key::equalsIgnoreCase));
       var option = differs && !kind.startsWith("auth-header") ? UNKNOWN_GUARD : guard;
       route.putIfAbsent(LetterCase.lower(option), CommaFields.quoted(option));
     }
@@ -187,16 +186,14 @@ public final class TraefikHints {
     var segment = router.replaceFirst("(?i)frontend\\.$", "");
     var options = new ArrayList<String>();
     options.add(labels.getOrDefault(segment + "port", labels.getOrDefault("port", "<PORT>")));
-    server.forEach(
-        (key, value) -> {
-          switch (LetterCase.lower(key).replaceFirst(".*loadbalancer\\.", "")) {
-            case "server.port" -> options.set(0, value);
-            case "server.scheme" ->
-                options.addAll(value.equals("http") ? List.of() : List.of(value));
-            case "sticky", "sticky.cookie", "sticky.cookie.name" -> options.add("sticky");
-            default -> {}
-          }
-        });
+    server.forEach((key, value) -> {
+      switch (LetterCase.lower(key).replaceFirst(".*loadbalancer\\.", "")) {
+        case "server.port" -> options.set(0, value);
+        case "server.scheme" -> options.addAll(value.equals("http") ? List.of() : List.of(value));
+        case "sticky", "sticky.cookie", "sticky.cookie.name" -> options.add("sticky");
+        default -> {}
+      }
+    });
     options.addAll(middlewares(router, address));
     routers.add(router(router, address, true));
     var route = routes.computeIfAbsent(address.host() + address.path(), _ -> new LinkedHashMap<>());

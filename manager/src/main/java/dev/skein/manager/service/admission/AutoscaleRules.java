@@ -92,8 +92,7 @@ final class AutoscaleRules {
 
   private static boolean hasMeshPort(ServiceSpec spec) {
     return spec.getEndpointSpec().getPortsList().stream()
-        .anyMatch(
-            port ->
-                !ServicePorts.isHostMode(port) && Ports.protocol(port) == Protocol.PROTOCOL_TCP);
+        .anyMatch(port ->
+            !ServicePorts.isHostMode(port) && Ports.protocol(port) == Protocol.PROTOCOL_TCP);
   }
 }

@@ -49,11 +49,10 @@ public final class ExtensionFields {
     if (before instanceof ContainerSpec old && given instanceof ContainerSpec.Builder container) {
       for (var mount : container.getMountsBuilderList()) {
         old.getMountsList().stream()
-            .filter(
-                each ->
-                    each.getType() == mount.getType()
-                        && each.getSource().equals(mount.getSource())
-                        && each.getTarget().equals(mount.getTarget()))
+            .filter(each ->
+                each.getType() == mount.getType()
+                    && each.getSource().equals(mount.getSource())
+                    && each.getTarget().equals(mount.getTarget()))
             .forEach(each -> keep(each, mount));
       }
     }

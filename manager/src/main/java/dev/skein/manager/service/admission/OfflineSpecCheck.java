@@ -26,11 +26,10 @@ public final class OfflineSpecCheck {
 
   /// Returns the first reason for which managers would refuse a spec.
   public static Optional<String> problem(ServiceSpec spec) {
-    return problemOf(
-        () ->
-            ServiceSpecRules.check(
-                RouteLabels.expected(
-                    FeatureLevels.PROGRAM, ServiceSpec.getDefaultInstance(), tidied(spec))));
+    return problemOf(() ->
+        ServiceSpecRules.check(
+            RouteLabels.expected(
+                FeatureLevels.PROGRAM, ServiceSpec.getDefaultInstance(), tidied(spec))));
   }
 
   /// Returns the first reason for which managers would refuse some settings of a VM.

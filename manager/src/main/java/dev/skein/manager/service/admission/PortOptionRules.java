@@ -109,14 +109,12 @@ final class PortOptionRules {
         .flatMap(port -> Ports.address(port).stream())
         .distinct()
         .filter(address -> !address.isLoopbackAddress() && !address.isAnyLocalAddress())
-        .filter(
-            address ->
-                !address.getHostAddress().equals(ClusterFloating.settings(state).getAddress()))
+        .filter(address ->
+            !address.getHostAddress().equals(ClusterFloating.settings(state).getAddress()))
         .filter(address -> state.nodes().values().stream().noneMatch(node -> has(node, address)))
-        .map(
-            address ->
-                "no node is known to have the address %s, and a port with that address answers only on nodes that have it"
-                    .formatted(address.getHostAddress()))
+        .map(address ->
+            "no node is known to have the address %s, and a port with that address answers only on nodes that have it"
+                .formatted(address.getHostAddress()))
         .toList();
   }
 

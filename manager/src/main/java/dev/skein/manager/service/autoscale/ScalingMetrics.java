@@ -16,7 +16,7 @@ import java.util.Map;
 /// @param running number of running replicas
 /// @param measured number of running replicas with known CPU usage
 /// @param cpu CPU usage of the measured replicas, added up; each in percent of what a replica is
-///     given
+///   given
 /// @param connections open connections and routes' requests in all meshes, including waiting ones
 /// @param perSecond requests per second, and connections in which no mesh counts requests
 /// @param waiting whether a client waits for a first replica

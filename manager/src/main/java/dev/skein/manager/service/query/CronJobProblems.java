@@ -64,10 +64,8 @@ public record CronJobProblems(ClusterState state, Service job, Instant now) {
     }
     var revisions = new RequirementsCache(job);
     return state.tasksOfService(job.getId()).stream()
-        .filter(
-            task ->
-                SlotHistory.mayStillRun(task, state)
-                    || CronJobPlanner.isActive(task, revisions, state))
+        .filter(task ->
+            SlotHistory.mayStillRun(task, state) || CronJobPlanner.isActive(task, revisions, state))
         .min(Comparator.comparing(Task::getCreatedAt, Times::compare))
         .filter(this::hasBlockedTooLong)
         .map(this::stuck);

@@ -43,11 +43,10 @@ public final class MemoryKills {
         continue;
       }
       tasks.stream()
-          .filter(
-              task ->
-                  survivors.contains(task.getId())
-                      || (MessageCodes.of(task.getStatus()) == TaskCode.TASK_CODE_MEMORY_KILL
-                          && Times.instant(task.getUpdatedAt()).isAfter(from)))
+          .filter(task ->
+              survivors.contains(task.getId())
+                  || (MessageCodes.of(task.getStatus()) == TaskCode.TASK_CODE_MEMORY_KILL
+                      && Times.instant(task.getUpdatedAt()).isAfter(from)))
           .filter(task -> SpecRevisions.isCurrent(service, task))
           .max(Comparator.comparing(Task::getUpdatedAt, Times::compare))
           .ifPresent(last -> problems.add(problem(seen.state(), service, last)));

@@ -305,11 +305,10 @@ public final class ServiceExplanation {
             .filter(
                 task -> task.getSlot() > 0 && AnonymousVolumes.isOf(volume, name, task.getSlot()))
             .filter(task -> isWell(task) && !task.getNodeId().equals(node.getId()))
-            .forEach(
-                task ->
-                    sentences.add(
-                        "%s.%d has former data in the volume %s on node %s."
-                            .formatted(name, task.getSlot(), volume, NodeNames.of(node))));
+            .forEach(task ->
+                sentences.add(
+                    "%s.%d has former data in the volume %s on node %s."
+                        .formatted(name, task.getSlot(), volume, NodeNames.of(node))));
       }
     }
     sentences.stream().limit(SLOTS_MAX).forEach(answer::addSentences);

@@ -51,8 +51,8 @@ import java.util.TreeMap;
 /// leave its node anyway.
 ///
 /// A replica that may not overlap with its successor stands by only while the successor has no
-/// node. This planner runs before the scheduler, which would give the successor the node
-/// that has returned.
+/// node. This planner runs before the scheduler, which would give the successor the node that has
+/// returned.
 public final class LostTaskPlanner implements Planner {
   /// A successor has proven itself when it has run for this long. Without a health check, a task is
   /// RUNNING before it can serve. With one, the lost task still has the better place and warm
@@ -116,14 +116,13 @@ public final class LostTaskPlanner implements Planner {
     var withChangedTasks = new HashSet<String>();
     changed.forEach(slot -> withChangedTasks.add(slot.serviceId()));
     var slots = new LinkedHashSet<>(changed);
-    lost.forEach(
-        (slot, writes) -> {
-          if (dirty.services().contains(slot.serviceId())
-              || dirty.volumeJobs()
-              || (writes && withChangedTasks.contains(slot.serviceId()))) {
-            slots.add(slot);
-          }
-        });
+    lost.forEach((slot, writes) -> {
+      if (dirty.services().contains(slot.serviceId())
+          || dirty.volumeJobs()
+          || (writes && withChangedTasks.contains(slot.serviceId()))) {
+        slots.add(slot);
+      }
+    });
     return slots;
   }
 
@@ -290,9 +289,8 @@ public final class LostTaskPlanner implements Planner {
             .filter(job -> job.getType() != VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT)
             .filter(job -> job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP)
             .filter(job -> !VolumeJobs.isFinished(job) || mayHaveMovedDataSince(job, successor))
-            .noneMatch(
-                job ->
-                    job.getTaskId().equals(task.getId()) || VolumeJobs.concerns(state, job, task));
+            .noneMatch(job ->
+                job.getTaskId().equals(task.getId()) || VolumeJobs.concerns(state, job, task));
   }
 
   private static boolean mayHaveMovedDataSince(VolumeJob job, Task successor) {

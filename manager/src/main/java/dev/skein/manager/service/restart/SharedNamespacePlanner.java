@@ -105,9 +105,9 @@ public final class SharedNamespacePlanner implements Planner {
     return false;
   }
 
-  /// Adds the owner's task if the joining task's constraints or volumes need another node that
-  /// has room for both. Only a task that is older than the waiting task moves, so that it moves
-  /// only once.
+  /// Adds the owner's task if the joining task's constraints or volumes need another node that has
+  /// room for both. Only a task that is older than the waiting task moves, so that it moves only
+  /// once.
   private static void misplaced(ClusterState state, Task joiner, String name, Set<String> leaving) {
     var service = Objects.requireNonNull(state.service(joiner.getServiceId()));
     var owner = Stacks.sibling(state, service.getSpec(), name);

@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
 /// missing: those whose task ended and is not to be replaced, and a global service's on a node that
 /// is down.
 ///
-/// The members of a clustered workload share one budget, by default of one replica. A slot
-/// whose task is not replaced counts as missing there, because its cluster still counts on it.
+/// The members of a clustered workload share one budget, by default of one replica. A slot whose
+/// task is not replaced counts as missing there, because its cluster still counts on it.
 ///
 /// Made for one planning call, on the state that the earlier planners left; owned by its thread.
 public final class DisruptionBudget {
@@ -85,18 +85,16 @@ public final class DisruptionBudget {
         slots.computeIfAbsent(Slot.of(task), slot -> new ArrayList<>(1)).add(task);
       }
     }
-    slots.forEach(
-        (slot, filling) -> {
-          if (filling.size() > 1) {
-            countMove(slot);
-          }
-          if (filling.stream().anyMatch(task -> isAvailable(task, state))) {
-            available.add(slot);
-          } else if (isClustered
-              || filling.stream().anyMatch(task -> isMissing(slot, task, state))) {
-            miss(slot);
-          }
-        });
+    slots.forEach((slot, filling) -> {
+      if (filling.size() > 1) {
+        countMove(slot);
+      }
+      if (filling.stream().anyMatch(task -> isAvailable(task, state))) {
+        available.add(slot);
+      } else if (isClustered || filling.stream().anyMatch(task -> isMissing(slot, task, state))) {
+        miss(slot);
+      }
+    });
     if (Mode.of(service.getSpec()) == Mode.REPLICATED) {
       // Replicas that the reconciler has not created yet are missing too.
       for (var number = slots.size(); number < Defaults.replicas(service.getSpec()); number++) {
@@ -166,7 +164,7 @@ public final class DisruptionBudget {
   /// update's parallelism limits the moves.
   ///
   /// @param startFirst whether the replica stays until its replacement runs. It is then never
-  ///     missing, and only the parallelism limits the moves
+  ///   missing, and only the parallelism limits the moves
   /// @return whether it may be moved now
   public boolean move(Slot slot, boolean startFirst) {
     if (!available.contains(slot)) {

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param number from 1 for replicated services and jobs; 0 for global ones
 /// @param nodeId the node of a global service's or job's slot; empty for replicated ones, and for
-///     the slot that a global service has while no node may run it
+///   the slot that a global service has while no node may run it
 /// @param iteration a job's iteration; 0 for other services
 public record Slot(String serviceId, int number, String nodeId, long iteration)
     implements Comparable<Slot> {

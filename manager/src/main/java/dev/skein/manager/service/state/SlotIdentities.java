@@ -57,10 +57,9 @@ public final class SlotIdentities {
         && (SlotHistory.wasNeverAssigned(task)
             || task.getDesiredState() == TaskState.TASK_STATE_READY)
         && task.getAttachmentsList().stream()
-            .anyMatch(
-                each -> {
-                  var kept = addresses(identity, each.getNetworkId());
-                  return !kept.isEmpty() && !kept.equals(each.getAddressesList());
-                });
+            .anyMatch(each -> {
+              var kept = addresses(identity, each.getNetworkId());
+              return !kept.isEmpty() && !kept.equals(each.getAddressesList());
+            });
   }
 }

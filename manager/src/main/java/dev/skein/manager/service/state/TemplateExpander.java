@@ -64,7 +64,7 @@ public final class TemplateExpander {
   ///
   /// @param labels the service's labels
   /// @throws TemplateException for the first invalid template, or if the texts could become too
-  ///     long
+  ///   long
   public static void check(ContainerSpec spec, Map<String, String> labels) {
     var templates = texts(spec);
     templates.removeIf(text -> !isTemplate(text));

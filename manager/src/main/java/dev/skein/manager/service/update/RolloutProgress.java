@@ -152,10 +152,9 @@ final class RolloutProgress {
     return TaskStates.isBefore(
             filling.getLast().getStatus().getState(), TaskState.TASK_STATE_RUNNING)
         && filling.stream()
-            .anyMatch(
-                task ->
-                    TaskStates.isRunning(task)
-                        && !service.isUpToDate(task, state.node(task.getNodeId())));
+            .anyMatch(task ->
+                TaskStates.isRunning(task)
+                    && !service.isUpToDate(task, state.node(task.getNodeId())));
   }
 
   /// Returns the task that was to be replaced, but runs the spec that the service has gone back to.

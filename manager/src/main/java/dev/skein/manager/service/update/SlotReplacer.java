@@ -46,7 +46,7 @@ final class SlotReplacer {
   ///
   /// @param placeless number of slots whose successor has no place
   /// @param reason says that of the first such slot, or else which member of a clustered workload
-  ///     the update waits for; empty if there is neither
+  ///   the update waits for; empty if there is neither
   /// @param isOverBudget whether the disruption budget keeps a slot from being replaced
   record Obstacles(int placeless, String reason, boolean isOverBudget) {
     static final Obstacles NONE = new Obstacles(0, "", false);

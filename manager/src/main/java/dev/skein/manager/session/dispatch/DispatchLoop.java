@@ -140,11 +140,10 @@ public final class DispatchLoop {
   }
 
   public void received(AgentStream stream, AgentMessage message) {
-    execute(
-        () -> {
-          perform(core.received(stream.key, message, clock.instant()));
-          stream.request(1);
-        });
+    execute(() -> {
+      perform(core.received(stream.key, message, clock.instant()));
+      stream.request(1);
+    });
   }
 
   public void writable(AgentStream stream) {
@@ -152,23 +151,22 @@ public final class DispatchLoop {
   }
 
   public void closed(AgentStream stream, boolean inOrder) {
-    execute(
-        () -> {
-          var hello = hellos.remove(stream);
-          if (inOrder) {
-            if (hello != null) {
-              // It may tell of a shutdown.
-              open(stream, hello);
-            }
-            stream.complete();
-          } else {
-            stream.abandon();
-          }
-          if (streams.remove(stream.key) != null) {
-            perform(core.closed(stream.key, inOrder, clock.instant()));
-            listener.sessionClosed(stream.nodeId);
-          }
-        });
+    execute(() -> {
+      var hello = hellos.remove(stream);
+      if (inOrder) {
+        if (hello != null) {
+          // It may tell of a shutdown.
+          open(stream, hello);
+        }
+        stream.complete();
+      } else {
+        stream.abandon();
+      }
+      if (streams.remove(stream.key) != null) {
+        perform(core.closed(stream.key, inOrder, clock.instant()));
+        listener.sessionClosed(stream.nodeId);
+      }
+    });
   }
 
   // ---- The loop
@@ -316,13 +314,12 @@ public final class DispatchLoop {
 
   /// Tells a host whose daemon restarts from a host that has died.
   private void probe(String nodeId, String addr) {
-    Thread.startVirtualThread(
-        () -> {
-          var target = new InetSocketAddress(addr, PROBED_PORT);
-          if (TcpProbe.connect(target, PROBE_TIMEOUT).responded()) {
-            execute(() -> core.hostAnswered(nodeId, clock.instant()));
-          }
-        });
+    Thread.startVirtualThread(() -> {
+      var target = new InetSocketAddress(addr, PROBED_PORT);
+      if (TcpProbe.connect(target, PROBE_TIMEOUT).responded()) {
+        execute(() -> core.hostAnswered(nodeId, clock.instant()));
+      }
+    });
   }
 
   private void complain(String nodeId, String message) {
@@ -345,12 +342,10 @@ public final class DispatchLoop {
     var _ =
         store
             .propose(set)
-            .handle(
-                (index, failure) ->
-                    failure == null ? new ProposalOutcome.Committed(index) : outcome(failure))
-            .thenAccept(
-                outcome ->
-                    execute(() -> perform(core.proposed(proposal, outcome, clock.instant()))));
+            .handle((index, failure) ->
+                failure == null ? new ProposalOutcome.Committed(index) : outcome(failure))
+            .thenAccept(outcome ->
+                execute(() -> perform(core.proposed(proposal, outcome, clock.instant()))));
   }
 
   private static ProposalOutcome outcome(Throwable failure) {
@@ -368,12 +363,11 @@ public final class DispatchLoop {
   ///
   /// @param status sent to the agents
   public void close(Status status, Metadata trailers) {
-    execute(
-        () -> {
-          streams.values().forEach(stream -> stream.fail(status, trailers));
-          streams.clear();
-          listener.ended();
-          closing = true;
-        });
+    execute(() -> {
+      streams.values().forEach(stream -> stream.fail(status, trailers));
+      streams.clear();
+      listener.ended();
+      closing = true;
+    });
   }
 }

@@ -67,15 +67,14 @@ final class HostWatch {
       return silent;
     }
     probeAt = now.plus(period);
-    hosts.forEach(
-        (nodeId, host) -> {
-          host.unanswered++;
-          if (host.unanswered <= Defaults.HEARTBEATS_MISSED) {
-            probe.accept(nodeId);
-          } else {
-            silent.add(nodeId);
-          }
-        });
+    hosts.forEach((nodeId, host) -> {
+      host.unanswered++;
+      if (host.unanswered <= Defaults.HEARTBEATS_MISSED) {
+        probe.accept(nodeId);
+      } else {
+        silent.add(nodeId);
+      }
+    });
     silent.forEach(hosts::remove);
     return silent;
   }

@@ -61,9 +61,9 @@ import org.jspecify.annotations.Nullable;
 /// An endpoint is a RUNNING task on a node that is not down. It is draining if the task is
 /// unhealthy or no longer wanted, else ready. A task whose name server is in a restarting daemon is
 /// draining too, unless its service has no other. [Unattended replicas][UnattendedReplicas] are
-/// endpoints of a service that has nothing else. [Lost tasks][LostTasks] that may return are
-/// listed apart, and keep their connections. The table follows from the replicated state, so a
-/// new leader's equals the old one's. Not thread-safe.
+/// endpoints of a service that has nothing else. [Lost tasks][LostTasks] that may return are listed
+/// apart, and keep their connections. The table follows from the replicated state, so a new
+/// leader's equals the old one's. Not thread-safe.
 final class MeshTable {
 
   /// Pause after a broadcast, in nanoseconds per endpoint and session: 3 microseconds for three
@@ -360,13 +360,12 @@ final class MeshTable {
   private static List<PortConfig> withFormerPorts(Task task, Map<Integer, Integer> formerTargets) {
     var own = task.getStatus().getPortsList();
     var ports = new ArrayList<>(own);
-    formerTargets.forEach(
-        (target, former) -> {
-          for (var port : published(List.of(RoutePorts.of(former)), own)) {
-            // With its own address, the task would be asked at the new port.
-            ports.add(port.toBuilder().setTargetPort(target).clearTaskAddr().build());
-          }
-        });
+    formerTargets.forEach((target, former) -> {
+      for (var port : published(List.of(RoutePorts.of(former)), own)) {
+        // With its own address, the task would be asked at the new port.
+        ports.add(port.toBuilder().setTargetPort(target).clearTaskAddr().build());
+      }
+    });
     return ports;
   }
 
@@ -494,15 +493,14 @@ final class MeshTable {
   private List<MeshUpdate> update(
       Map<String, Set<String>> changes, BiFunction<MeshService, Set<String>, MeshService> form) {
     var update = MeshUpdate.newBuilder();
-    changes.forEach(
-        (id, changed) -> {
-          var service = services.get(id);
-          if (service == null) {
-            update.addRemoved(id);
-          } else {
-            update.addServices(form.apply(service, changed));
-          }
-        });
+    changes.forEach((id, changed) -> {
+      var service = services.get(id);
+      if (service == null) {
+        update.addRemoved(id);
+      } else {
+        update.addServices(form.apply(service, changed));
+      }
+    });
     return parts(update.build());
   }
 

@@ -161,15 +161,14 @@ record NodeReportSanitizer(ReportSanitizer intake) {
       told.getConditionsList().stream()
           .filter(each -> each.getType() == part && each.getReason() != NodeAilment.UNRECOGNIZED)
           .findFirst()
-          .map(
-              each ->
-                  NodeConditions.of(
-                          part,
-                          each.getReason(),
-                          intake.line("condition", each.getMessage(), ReportSanitizer.WORD_CHARS))
-                      .toBuilder()
-                      .setSecondDisk(each.getSecondDisk())
-                      .build())
+          .map(each ->
+              NodeConditions.of(
+                      part,
+                      each.getReason(),
+                      intake.line("condition", each.getMessage(), ReportSanitizer.WORD_CHARS))
+                  .toBuilder()
+                  .setSecondDisk(each.getSecondDisk())
+                  .build())
           .ifPresent(taken::addConditions);
     }
     return taken.build();
@@ -187,13 +186,12 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     return told.stream()
         .filter(span -> span.getProtocol().matches("tcp|udp|sctp"))
         .limit(PORT_SPANS)
-        .map(
-            span ->
-                PortSpan.newBuilder()
-                    .setProtocol(span.getProtocol())
-                    .setFirst(span.getFirst())
-                    .setLast(span.getLast())
-                    .build())
+        .map(span ->
+            PortSpan.newBuilder()
+                .setProtocol(span.getProtocol())
+                .setFirst(span.getFirst())
+                .setLast(span.getLast())
+                .build())
         .toList();
   }
 
@@ -249,12 +247,11 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     told.getInterfacesList().stream()
         .filter(each -> ReportSanitizer.isWord(each.getName()))
         .limit(Lans.INTERFACES_MAX)
-        .map(
-            each ->
-                NodeInterface.newBuilder()
-                    .setName(each.getName())
-                    .setBridge(each.getBridge())
-                    .setNoCarrier(each.getNoCarrier()))
+        .map(each ->
+            NodeInterface.newBuilder()
+                .setName(each.getName())
+                .setBridge(each.getBridge())
+                .setNoCarrier(each.getNoCarrier()))
         .forEach(taken::addInterfaces);
   }
 
@@ -440,10 +437,9 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     }
     older.clearPorts().clearVm();
     status.getPortsList().stream()
-        .filter(
-            port ->
-                level >= Feature.FEATURE_OPERATIONS_VALUE
-                    || port.getProtocol() != Protocol.PROTOCOL_SCTP)
+        .filter(port ->
+            level >= Feature.FEATURE_OPERATIONS_VALUE
+                || port.getProtocol() != Protocol.PROTOCOL_SCTP)
         .map(port -> port.toBuilder().clearHostAddr().build())
         .forEach(older::addPorts);
     if (level < Feature.FEATURE_NETWORKS_VALUE) {

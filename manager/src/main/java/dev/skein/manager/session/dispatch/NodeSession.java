@@ -15,6 +15,7 @@ final class NodeSession {
   final long key;
   final String nodeId;
   final String id;
+
   /// The feature level of the node's program.
   int featureLevel;
 

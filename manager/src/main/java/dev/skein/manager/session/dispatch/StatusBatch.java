@@ -121,12 +121,11 @@ final class StatusBatch {
     var unfinished = new HashSet<String>();
     pending.values().forEach(change -> unfinished.add(change.getNodeId()));
     suspects.forEach(half -> half.values().forEach(change -> unfinished.add(change.getNodeId())));
-    pendingAcks.forEach(
-        (session, ack) -> {
-          if (!unfinished.contains(ack.nodeId)) {
-            acksOnTheirWay.put(session, ack);
-          }
-        });
+    pendingAcks.forEach((session, ack) -> {
+      if (!unfinished.contains(ack.nodeId)) {
+        acksOnTheirWay.put(session, ack);
+      }
+    });
     pendingAcks.keySet().removeAll(acksOnTheirWay.keySet());
     return set.build();
   }

@@ -113,12 +113,11 @@ record UsageSanitizer(ReportSanitizer intake) {
     return told.stream()
         .filter(use -> use.getKind() != DiskUseKind.UNRECOGNIZED)
         .limit(DiskUseKind.values().length)
-        .map(
-            use ->
-                DiskUse.newBuilder()
-                    .setKind(use.getKind())
-                    .setAmount(intake.amount("disk usage", use.getAmount()))
-                    .build())
+        .map(use ->
+            DiskUse.newBuilder()
+                .setKind(use.getKind())
+                .setAmount(intake.amount("disk usage", use.getAmount()))
+                .build())
         .toList();
   }
 

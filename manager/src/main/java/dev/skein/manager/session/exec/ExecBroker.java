@@ -205,12 +205,11 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
     var _ =
         sessions
             .send(run.nodeId(), DispatcherMessage.newBuilder().setExecInvitation(id).build())
-            .thenAccept(
-                sent -> {
-                  if (!sent) {
-                    run.fail("the task's node is not connected");
-                  }
-                });
+            .thenAccept(sent -> {
+              if (!sent) {
+                run.fail("the task's node is not connected");
+              }
+            });
     CompletableFuture.delayedExecutor(INVITATION_SECONDS, TimeUnit.SECONDS).execute(run::expire);
   }
 

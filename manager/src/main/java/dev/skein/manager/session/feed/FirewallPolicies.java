@@ -46,11 +46,10 @@ public final class FirewallPolicies {
   public static Set<Long> changed(Service before, Service after) {
     var versions = new HashSet<>(List.of(before.getSpecVersion()));
     before.getRevisionsList().forEach(revision -> versions.add(revision.getVersion()));
-    versions.removeIf(
-        version -> {
-          var policy = of(after, version);
-          return policy == null || policy.equals(of(before, version));
-        });
+    versions.removeIf(version -> {
+      var policy = of(after, version);
+      return policy == null || policy.equals(of(before, version));
+    });
     return versions;
   }
 

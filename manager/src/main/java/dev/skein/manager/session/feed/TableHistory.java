@@ -74,18 +74,16 @@ public final class TableHistory {
   public Set<String> recordAll(
       String group, Map<String, ? extends Message> before, Map<String, ? extends Message> after) {
     var changed = new TreeSet<String>();
-    before.forEach(
-        (id, entry) -> {
-          if (record(group, id, entry, after.get(id))) {
-            changed.add(id);
-          }
-        });
-    after.forEach(
-        (id, entry) -> {
-          if (!before.containsKey(id) && record(group, id, null, entry)) {
-            changed.add(id);
-          }
-        });
+    before.forEach((id, entry) -> {
+      if (record(group, id, entry, after.get(id))) {
+        changed.add(id);
+      }
+    });
+    after.forEach((id, entry) -> {
+      if (!before.containsKey(id) && record(group, id, null, entry)) {
+        changed.add(id);
+      }
+    });
     return changed;
   }
 

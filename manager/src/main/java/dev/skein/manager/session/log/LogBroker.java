@@ -154,10 +154,8 @@ public final class LogBroker implements DispatchListener {
     // Open all first, so that no node's lines come before those of a node asked later.
     var asked = new LinkedHashMap<NodeLogs, List<Task>>();
     var deadline = clock.instant().plus(PATIENCE);
-    byNode.forEach(
-        (nodeId, ofNode) ->
-            asked.put(
-                new NodeLogs(ids.next(), call, nodeId, nodeName(now, nodeId), deadline), ofNode));
+    byNode.forEach((nodeId, ofNode) ->
+        asked.put(new NodeLogs(ids.next(), call, nodeId, nodeName(now, nodeId), deadline), ofNode));
     for (var entry : asked.entrySet()) {
       var logs = entry.getKey();
       for (var task : entry.getValue()) {

@@ -100,12 +100,11 @@ final class LogPublication implements StreamObserver<PublishLogsMessage> {
   }
 
   private void finish(boolean broken) {
-    loop.execute(
-        () -> {
-          var ended = asked;
-          if (ended != null) {
-            broker.ended(ended, broken);
-          }
-        });
+    loop.execute(() -> {
+      var ended = asked;
+      if (ended != null) {
+        broker.ended(ended, broken);
+      }
+    });
   }
 }

@@ -129,9 +129,8 @@ final class LogTarget {
         || !(service == null ? scope.seesStack(origin.getStack()) : scope.sees(service))) {
       return false;
     }
-    missing.removeIf(
-        source ->
-            asked.getSourcesCount() == 0 || LogSearches.names(source, asked.getStack(), origin));
+    missing.removeIf(source ->
+        asked.getSourcesCount() == 0 || LogSearches.names(source, asked.getStack(), origin));
     return true;
   }
 

@@ -435,25 +435,23 @@ public final class NetworkFeed {
       var ingress = ingress(state);
       subscribers.keySet().forEach(nodeId -> update(nodeId).room(0).setIngress(ingress));
     }
-    changed.forEach(
-        (id, roster) -> {
-          roster.audience().forEach(nodeId -> tell(nodeId, id, roster));
-          roster.told();
-          if (roster.isEmpty()) {
-            rosters.remove(id);
-          }
-        });
+    changed.forEach((id, roster) -> {
+      roster.audience().forEach(nodeId -> tell(nodeId, id, roster));
+      roster.told();
+      if (roster.isEmpty()) {
+        rosters.remove(id);
+      }
+    });
     changed.clear();
-    updates.forEach(
-        (nodeId, update) -> {
-          var subscriber = Objects.requireNonNull(subscribers.get(nodeId));
-          var version = TableVersion.newBuilder().setVariant(subscriber.dataPathPort);
-          histories(subscriber).forEach(history -> version.addDigests(history.checkpoint()));
-          for (var part : update.finish(++subscriber.sent)) {
-            var message = DispatcherMessage.newBuilder().setNetworks(part);
-            send.accept(nodeId, part.getMore() ? message : message.setTableVersion(version));
-          }
-        });
+    updates.forEach((nodeId, update) -> {
+      var subscriber = Objects.requireNonNull(subscribers.get(nodeId));
+      var version = TableVersion.newBuilder().setVariant(subscriber.dataPathPort);
+      histories(subscriber).forEach(history -> version.addDigests(history.checkpoint()));
+      for (var part : update.finish(++subscriber.sent)) {
+        var message = DispatcherMessage.newBuilder().setNetworks(part);
+        send.accept(nodeId, part.getMore() ? message : message.setTableVersion(version));
+      }
+    });
     updates.clear();
   }
 }

@@ -128,10 +128,9 @@ public final class SingletonLeaseService extends SingletonLeasesGrpc.SingletonLe
 
   private PrepareStopResponse prepared(String nodeId) throws InterruptedException {
     var index =
-        commit(
-            state ->
-                Stream.ofNullable(SingletonRenewal.beforeStopOf(state, nodeId, clock.instant()))
-                    .toList());
+        commit(state ->
+            Stream.ofNullable(SingletonRenewal.beforeStopOf(state, nodeId, clock.instant()))
+                .toList());
     Wait.upTo(EXTENSION_WAIT)
         .every(POLL)
         .until(() -> index == 0 || SingletonRenewal.areAllExtended(store.state(), index));

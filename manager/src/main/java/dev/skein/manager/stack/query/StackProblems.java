@@ -50,16 +50,15 @@ public final class StackProblems {
     }
     return stack.getRevisionsList().stream()
         .filter(each -> each.getRollbackRevision() == latest.getNumber())
-        .map(
-            undone ->
-                Problems.degraded(
-                        PROBLEM_TYPE_DEPLOYMENT_FAILED,
-                        "stack",
-                        name,
-                        cause(name, undone, "failed and is rolled back"),
-                        repair + ".")
-                    .setService(failedService(undone))
-                    .build());
+        .map(undone ->
+            Problems.degraded(
+                    PROBLEM_TYPE_DEPLOYMENT_FAILED,
+                    "stack",
+                    name,
+                    cause(name, undone, "failed and is rolled back"),
+                    repair + ".")
+                .setService(failedService(undone))
+                .build());
   }
 
   private static String cause(String stack, StackRevision revision, String outcome) {

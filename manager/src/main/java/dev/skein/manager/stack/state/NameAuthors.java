@@ -192,10 +192,9 @@ public final class NameAuthors {
     var prefix = LetterCase.lower(stack) + "_";
     return names
         .map(LetterCase::lower)
-        .filter(
-            name ->
-                !stack.isEmpty()
-                    && AMBIGUOUS.matcher(name).find(name.startsWith(prefix) ? prefix.length() : 0))
+        .filter(name ->
+            !stack.isEmpty()
+                && AMBIGUOUS.matcher(name).find(name.startsWith(prefix) ? prefix.length() : 0))
         .collect(Collectors.toCollection(TreeSet::new));
   }
 }

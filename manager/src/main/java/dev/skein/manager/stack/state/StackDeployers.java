@@ -36,14 +36,12 @@ public final class StackDeployers {
       var spec = user.getSpec();
       if (spec.getRole() == UserRole.USER_ROLE_DEPLOYER) {
         spec.getStacksList().stream()
-            .flatMap(
-                own ->
-                    own.endsWith("*")
-                        ? stacks.stream().filter(stack -> Owners.covers(own, stack))
-                        : Stream.of(own).filter(stacks::contains))
-            .forEach(
-                stack ->
-                    deployers.computeIfAbsent(stack, _ -> new HashSet<>()).add(spec.getName()));
+            .flatMap(own ->
+                own.endsWith("*")
+                    ? stacks.stream().filter(stack -> Owners.covers(own, stack))
+                    : Stream.of(own).filter(stacks::contains))
+            .forEach(stack ->
+                deployers.computeIfAbsent(stack, _ -> new HashSet<>()).add(spec.getName()));
       }
     }
     return deployers;

@@ -94,10 +94,8 @@ final class ImageWeakPoints {
   private static Stream<Node> running(ClusterState state, Service service, String image) {
     return state.tasksOfService(service.getId()).stream()
         .filter(TaskStates::isRunning)
-        .filter(
-            task ->
-                TaskImages.of(SpecRevisions.template(service, task.getSpecVersion()))
-                    .contains(image))
+        .filter(task ->
+            TaskImages.of(SpecRevisions.template(service, task.getSpecVersion())).contains(image))
         .flatMap(task -> Stream.ofNullable(state.node(task.getNodeId())))
         .filter(node -> !NodeStates.isDown(node));
   }

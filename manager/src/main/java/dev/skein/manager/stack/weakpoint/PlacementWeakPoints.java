@@ -179,13 +179,12 @@ final class PlacementWeakPoints {
     return service.spec.getEndpointSpec().getPortsList().stream()
         .filter(port -> ServicePorts.isHostMode(port) && service.isSingle())
         .findFirst()
-        .flatMap(
-            port ->
-                pinned(
-                    service,
-                    "%s publishes its port %d only at the address of %s, so clients lose it with that node, even if the task starts elsewhere."
-                        .formatted(service.name, port.getTargetPort(), service.node()),
-                    "Publish the port without \"mode: host\", so that every node answers."));
+        .flatMap(port ->
+            pinned(
+                service,
+                "%s publishes its port %d only at the address of %s, so clients lose it with that node, even if the task starts elsewhere."
+                    .formatted(service.name, port.getTargetPort(), service.node()),
+                "Publish the port without \"mode: host\", so that every node answers."));
   }
 
   private static Optional<WeakPoint.Builder> pinned(

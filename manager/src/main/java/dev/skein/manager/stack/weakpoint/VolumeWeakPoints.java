@@ -149,24 +149,21 @@ final class VolumeWeakPoints {
     var undeclared =
         sharers(service)
             .filter(each -> each.getWorkload() == WORKLOAD_UNSPECIFIED)
-            .filter(
-                each ->
-                    !DataMount.written(each.getTaskTemplate()).isEmpty()
-                        || each.equals(service.spec))
+            .filter(each ->
+                !DataMount.written(each.getTaskTemplate()).isEmpty() || each.equals(service.spec))
             .findFirst();
-    undeclared.ifPresent(
-        each ->
-            point.setCondition(
-                ("Safe only if %s %s: a member of etcd,"
-                        + " Patroni or a similar cluster may never start again from an older"
-                        + " copy. Set x-skein.workload: singleton if it stands alone, and"
-                        + " clustered if not. A singleton is frozen while the managers have no"
-                        + " quorum.")
-                    .formatted(
-                        each.getName(),
-                        hasReplicas
-                            ? "is not clustered software"
-                            : "does not replicate its data itself")));
+    undeclared.ifPresent(each ->
+        point.setCondition(
+            ("Safe only if %s %s: a member of etcd,"
+                    + " Patroni or a similar cluster may never start again from an older"
+                    + " copy. Set x-skein.workload: singleton if it stands alone, and"
+                    + " clustered if not. A singleton is frozen while the managers have no"
+                    + " quorum.")
+                .formatted(
+                    each.getName(),
+                    hasReplicas
+                        ? "is not clustered software"
+                        : "does not replicate its data itself")));
     StandbyRules.warnings(service.state, service.spec.toBuilder().setStandby(standby).build())
         .forEach(warning -> advice.append(" Note that ").append(warning).append('.'));
     return point

@@ -25,8 +25,8 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 
-/// Sends each node the tunnel's settings and peers: those that it lacks when its session
-/// begins, and then the changes of each commit.
+/// Sends each node the tunnel's settings and peers: those that it lacks when its session begins,
+/// and then the changes of each commit.
 public final class TunnelFeed implements NodeFeed {
   private static final String PEERS = "peers";
 

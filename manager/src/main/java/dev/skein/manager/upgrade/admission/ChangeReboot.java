@@ -114,9 +114,8 @@ public record ChangeReboot(RebootRequest request, String id, Instant now)
     }
     if (request.getAll()) {
       nodes.addAll(state.nodes().values());
-      nodes.removeIf(
-          node ->
-              NodeStates.isDown(node) && !NodeStates.isActive(node) && !node.hasManagerStatus());
+      nodes.removeIf(node ->
+          NodeStates.isDown(node) && !NodeStates.isActive(node) && !node.hasManagerStatus());
     }
     return nodes;
   }

@@ -113,10 +113,9 @@ public final class StrandedReplicas {
     return counts.keySet().stream()
         .filter(name -> state.nodes().size() > 1 && exceedsBudget(name))
         .findFirst()
-        .map(
-            name ->
-                "no other node can take the replicas of service %s, and %s"
-                    .formatted(name, whyNotStop(name)));
+        .map(name ->
+            "no other node can take the replicas of service %s, and %s"
+                .formatted(name, whyNotStop(name)));
   }
 
   private String whyNotStop(String name) {

@@ -69,10 +69,9 @@ public final class DiskWarnings {
 
   private static Stream<Task> unkept(ClusterState state) {
     return withDisks(state)
-        .flatMap(
-            service ->
-                state.tasksOfService(service.getId()).stream()
-                    .filter(task -> KeptDisks.isUnkept(service, task)));
+        .flatMap(service ->
+            state.tasksOfService(service.getId()).stream()
+                .filter(task -> KeptDisks.isUnkept(service, task)));
   }
 
   private static Predicate<Task> ending(ClusterState state) {

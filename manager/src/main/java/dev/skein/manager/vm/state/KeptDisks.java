@@ -71,11 +71,10 @@ public final class KeptDisks {
     Predicate<Node> lists =
         node ->
             node.getDescription().getKeptDisksList().stream()
-                .anyMatch(
-                    disk ->
-                        !disk.getOldCopy()
-                            && disk.getVolume()
-                                .equals(VolumeGroup.name(state, node.getId(), claim, slot)));
+                .anyMatch(disk ->
+                    !disk.getOldCopy()
+                        && disk.getVolume()
+                            .equals(VolumeGroup.name(state, node.getId(), claim, slot)));
     Predicate<Node> claims = node -> claims(node, service, slot);
     return VolumeClaimHolders.of(state).stream()
         .filter(node -> (listsDisks(state, node) ? lists : claims).test(node))
@@ -86,9 +85,8 @@ public final class KeptDisks {
   public static boolean claims(Node node, Service service, int slot) {
     return node.getVolumeClaimsList().stream()
         .filter(claim -> claim.getService().equals(service.getSpec().getName()))
-        .anyMatch(
-            claim ->
-                claim.getVolume().equals(volume(service)) && claim.getSlotsList().contains(slot));
+        .anyMatch(claim ->
+            claim.getVolume().equals(volume(service)) && claim.getSlotsList().contains(slot));
   }
 
   private static boolean listsDisks(ClusterState state, Node node) {

@@ -86,11 +86,10 @@ public final class MountWarnings {
       }
       node.getDescription().getVolumes().getWithoutDataList().stream()
           .filter(volume -> AnonymousVolumes.isOf(volume, name, task.getSlot()))
-          .forEach(
-              volume ->
-                  warnings.add(
-                      "the anonymous volume %s has no known data, and stays on node %s"
-                          .formatted(volume, NodeNames.of(node))));
+          .forEach(volume ->
+              warnings.add(
+                  "the anonymous volume %s has no known data, and stays on node %s"
+                      .formatted(volume, NodeNames.of(node))));
     }
     return VolumeWarnings.limited(warnings, "%d more paths and volumes stay on the node");
   }

@@ -112,10 +112,9 @@ public final class StandbyRules {
     return VolumeStandbys.all(state).stream()
         .filter(standby -> standby.getTargetNodeId().equals(nodeId) && standby.hasRound())
         .filter(standby -> VolumeJobs.isLost(state, standby.getSourceNodeId()))
-        .map(
-            standby ->
-                "this ends %s, whose owner is lost; the copy stays on the node's disk"
-                    .formatted(VolumeJobs.describe(state, standby)))
+        .map(standby ->
+            "this ends %s, whose owner is lost; the copy stays on the node's disk"
+                .formatted(VolumeJobs.describe(state, standby)))
         .toList();
   }
 

@@ -162,16 +162,14 @@ public final class VolumeBackupRules {
             .map(Service::getSpec)
             .filter(other -> other.hasVolumeBackup() && !other.getName().equals(spec.getName()))
             .filter(other -> !other.getVolumeBackup().equals(spec.getVolumeBackup()))
-            .filter(
-                other ->
-                    VolumeLocator.volumesOf(other.getTaskTemplate()).stream()
-                        .anyMatch(name -> volumes.contains(name) && !name.contains(".Service.")))
-            .map(
-                other ->
-                    ("%s and %s mount the same volume, and have different backup settings. On one"
-                         + " node only one setting applies: the first with a schedule, by name, and"
-                         + " all snapshots stay")
-                        .formatted(spec.getName(), other.getName()));
+            .filter(other ->
+                VolumeLocator.volumesOf(other.getTaskTemplate()).stream()
+                    .anyMatch(name -> volumes.contains(name) && !name.contains(".Service.")))
+            .map(other ->
+                ("%s and %s mount the same volume, and have different backup settings. On one"
+                        + " node only one setting applies: the first with a schedule, by name, and"
+                        + " all snapshots stay")
+                    .formatted(spec.getName(), other.getName()));
     return Stream.concat(conflicts, uncovered(spec).stream()).toList();
   }
 

@@ -220,9 +220,8 @@ final class RestorePlan {
             .filter(
                 each -> homes.size() == 1 || (given != null && given.getId().equals(each.nodeId())))
             .findFirst()
-            .orElseThrow(
-                () ->
-                    invalid("the snapshot's replicas are on several nodes: choose one with --to"));
+            .orElseThrow(() ->
+                invalid("the snapshot's replicas are on several nodes: choose one with --to"));
     var names = List.of(request.getName());
     var source = state.node(home.nodeId());
     if (source == null || NodeStates.isDown(source)) {
@@ -254,9 +253,8 @@ final class RestorePlan {
   private List<VolumeGroup> homes(VolumeSnapshot snapshot) {
     return VolumeClaimHolders.of(state).stream()
         .map(node -> VolumeGroup.of(state, node.getId(), snapshot.getVolume()))
-        .filter(
-            group ->
-                shares(VolumeBackupStates.claimsOf(state, group, snapshot.getVolume()), snapshot))
+        .filter(group ->
+            shares(VolumeBackupStates.claimsOf(state, group, snapshot.getVolume()), snapshot))
         .toList();
   }
 
@@ -422,13 +420,12 @@ final class RestorePlan {
         state.nodes().values().stream()
             .filter(node -> !NodeStates.isDown(node))
             .limit(REASONS_MAX)
-            .map(
-                node ->
-                    Stream.of(unfit(node, group), rules.targets().refusal(group, node, RESTORE))
-                        .filter(Objects::nonNull)
-                        .findFirst()
-                        .orElse("it is paused or drained")
-                        .transform(reason -> NodeNames.of(node) + ": " + reason))
+            .map(node ->
+                Stream.of(unfit(node, group), rules.targets().refusal(group, node, RESTORE))
+                    .filter(Objects::nonNull)
+                    .findFirst()
+                    .orElse("it is paused or drained")
+                    .transform(reason -> NodeNames.of(node) + ": " + reason))
             .collect(Collectors.joining("; ")));
   }
 

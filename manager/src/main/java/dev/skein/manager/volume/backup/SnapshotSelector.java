@@ -106,10 +106,9 @@ record SnapshotSelector(ClusterState state, List<VolumeSnapshot> all) {
                     && (!isOfCluster(each) || Times.compare(each.getTime(), chosen.getTime()) > 0))
         .stream()
         .limit(1)
-        .map(
-            other ->
-                "another swarm has a snapshot of %s too, which --snapshot would restore: %s"
-                    .formatted(other.getVolume(), describe(other)))
+        .map(other ->
+            "another swarm has a snapshot of %s too, which --snapshot would restore: %s"
+                .formatted(other.getVolume(), describe(other)))
         .toList();
   }
 

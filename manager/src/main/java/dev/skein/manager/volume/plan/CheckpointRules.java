@@ -46,11 +46,10 @@ public final class CheckpointRules {
   public static List<VolumeGroup> groupsOf(ClusterState state, Service service) {
     return VolumeClaimHolders.of(state).stream()
         .flatMap(node -> VolumeGroup.allOn(state, node.getId()).stream())
-        .filter(
-            group ->
-                VolumeBackupStates.users(state, group).contains(service)
-                    || group.tasks().stream()
-                        .anyMatch(task -> task.getServiceId().equals(service.getId())))
+        .filter(group ->
+            VolumeBackupStates.users(state, group).contains(service)
+                || group.tasks().stream()
+                    .anyMatch(task -> task.getServiceId().equals(service.getId())))
         .toList();
   }
 

@@ -158,11 +158,10 @@ public final class DrainMovePlanner implements Planner {
         || !dirty.services().isEmpty()
         || dirty.tasks().stream()
             .map(state::task)
-            .anyMatch(
-                task ->
-                    task == null
-                        || !TaskStates.isLive(task)
-                        || (task.getStatus().hasVm() && draining.contains(task.getNodeId())));
+            .anyMatch(task ->
+                task == null
+                    || !TaskStates.isLive(task)
+                    || (task.getStatus().hasVm() && draining.contains(task.getNodeId())));
   }
 
   private static boolean isDrained(@Nullable Node node) {
@@ -260,16 +259,13 @@ public final class DrainMovePlanner implements Planner {
   /// tied. Replicas that are down come first. VMs that migrate take their own volumes along.
   public static List<VolumeGroup> groups(ClusterState state, Node node, Instant now) {
     return VolumeGroup.allOn(state, node.getId()).stream()
-        .filter(
-            group ->
-                group.tasks().stream()
-                    .noneMatch(task -> new VmDrainAction(state, node, task, now).stays()))
-        .filter(
-            group ->
-                group.claims().stream()
-                    .map(claim -> state.serviceByName(claim.getService()))
-                    .anyMatch(
-                        service -> service != null && Replicas.traits(state, service).isPinned()))
+        .filter(group ->
+            group.tasks().stream()
+                .noneMatch(task -> new VmDrainAction(state, node, task, now).stays()))
+        .filter(group ->
+            group.claims().stream()
+                .map(claim -> state.serviceByName(claim.getService()))
+                .anyMatch(service -> service != null && Replicas.traits(state, service).isPinned()))
         .sorted(
             Comparator.comparing(
                 group -> group.tasks().stream().noneMatch(SlotHistory::wasNeverAssigned)))

@@ -245,8 +245,8 @@ public final class FailoverRules {
         : null;
   }
 
-  /// Whether a replica wants to run with the volumes. One whose node rejects every task has only
-  /// an ended task during the restart delay, which the group does not list.
+  /// Whether a replica wants to run with the volumes. One whose node rejects every task has only an
+  /// ended task during the restart delay, which the group does not list.
   private static boolean isAwaited(ClusterState state, VolumeGroup group) {
     return group.tasks().stream().anyMatch(TaskStates::wantsToRun)
         || state.tasksOfNode(group.nodeId()).stream()

@@ -182,8 +182,8 @@ public final class MoveTargets {
   }
 
   /// A claim on a node that a constraint excludes ties nothing, so a replica that does not run now
-  /// would later start without its data. On a node without its LAN, or without the fencing
-  /// that it needs, it would never start.
+  /// would later start without its data. On a node without its LAN, or without the fencing that it
+  /// needs, it would never start.
   private @Nullable String exclusion(VolumeGroup group, Node node) {
     for (var claim : group.claims()) {
       var service = state.serviceByName(claim.getService());

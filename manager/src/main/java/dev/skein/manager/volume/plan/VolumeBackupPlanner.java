@@ -38,8 +38,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Begins the backups of volumes when they are due. The state keeps each replica's latest backup,
-/// so no due time has two backups under any leader, and all missed times together get one backup.
-/// A backup that has failed is tried again.
+/// so no due time has two backups under any leader, and all missed times together get one backup. A
+/// backup that has failed is tried again.
 public record VolumeBackupPlanner(IdSource ids) implements Planner {
   /// How often a backup that has to wait is checked.
   private static final Duration RETRY = Duration.ofSeconds(2);

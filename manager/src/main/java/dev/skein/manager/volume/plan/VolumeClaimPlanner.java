@@ -66,9 +66,8 @@ public record VolumeClaimPlanner(BiPredicate<Service, Node> allows) implements P
       ClusterState state, List<VolumeClaim> claims, String nodeId, Plan.Builder plan) {
     var uses = new LinkedHashMap<Key, Map<Integer, String>>();
     slots(claims)
-        .forEach(
-            (key, slots) ->
-                uses.put(key, slots.stream().collect(Collectors.toMap(slot -> slot, _ -> nodeId))));
+        .forEach((key, slots) ->
+            uses.put(key, slots.stream().collect(Collectors.toMap(slot -> slot, _ -> nodeId))));
     var holders = VolumeClaimHolders.of(state);
     if (VolumeClaimHolders.find(state, nodeId) == null) {
       var removed = Node.newBuilder().setId(nodeId);
@@ -248,27 +247,25 @@ public record VolumeClaimPlanner(BiPredicate<Service, Node> allows) implements P
       return node.getVolumeClaimsList();
     }
     var slots = slots(node.getVolumeClaimsList());
-    uses.forEach(
-        (key, nodes) -> {
-          var here = slots.computeIfAbsent(key, _ -> new TreeSet<>());
-          here.removeAll(nodes.keySet());
-          nodes.keySet().stream()
-              .filter(slot -> node.getId().equals(nodes.get(slot)))
-              .forEach(here::add);
-        });
+    uses.forEach((key, nodes) -> {
+      var here = slots.computeIfAbsent(key, _ -> new TreeSet<>());
+      here.removeAll(nodes.keySet());
+      nodes.keySet().stream()
+          .filter(slot -> node.getId().equals(nodes.get(slot)))
+          .forEach(here::add);
+    });
     return claims(slots);
   }
 
   private static List<VolumeClaim> claims(Map<Key, Set<Integer>> slots) {
     return slots.entrySet().stream()
         .filter(entry -> !entry.getValue().isEmpty())
-        .map(
-            entry ->
-                VolumeClaim.newBuilder()
-                    .setService(entry.getKey().service())
-                    .setVolume(entry.getKey().volume())
-                    .addAllSlots(entry.getValue())
-                    .build())
+        .map(entry ->
+            VolumeClaim.newBuilder()
+                .setService(entry.getKey().service())
+                .setVolume(entry.getKey().volume())
+                .addAllSlots(entry.getValue())
+                .build())
         .toList();
   }
 

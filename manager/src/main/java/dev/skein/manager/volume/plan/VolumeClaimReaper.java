@@ -96,10 +96,9 @@ public final class VolumeClaimReaper implements Planner {
   private static boolean isUsed(ClusterState state, VolumeClaim claim) {
     return Stream.concat(
             state.services().values().stream(), VolumeReferences.services(state).stream())
-        .filter(
-            service ->
-                claim.getService().equals(service.getSpec().getName())
-                    || claim.getService().equals(service.getOneOff().getService()))
+        .filter(service ->
+            claim.getService().equals(service.getSpec().getName())
+                || claim.getService().equals(service.getOneOff().getService()))
         .anyMatch(service -> mountsInAnyRevision(service, claim.getVolume()));
   }
 
@@ -139,9 +138,8 @@ public final class VolumeClaimReaper implements Planner {
 
   private static boolean includes(List<VolumeClaim> claims, VolumeClaim claim) {
     return claims.stream()
-        .anyMatch(
-            other ->
-                other.getService().equals(claim.getService())
-                    && other.getVolume().equals(claim.getVolume()));
+        .anyMatch(other ->
+            other.getService().equals(claim.getService())
+                && other.getVolume().equals(claim.getVolume()));
   }
 }

@@ -113,10 +113,9 @@ public final class VolumeJobReaper implements Planner {
 
   private static List<Subject> subjects(List<VolumeClaim> claims) {
     return claims.stream()
-        .flatMap(
-            claim ->
-                claim.getSlotsList().stream()
-                    .map(slot -> new Subject(claim.getService(), claim.getVolume(), slot)))
+        .flatMap(claim ->
+            claim.getSlotsList().stream()
+                .map(slot -> new Subject(claim.getService(), claim.getVolume(), slot)))
         .toList();
   }
 }

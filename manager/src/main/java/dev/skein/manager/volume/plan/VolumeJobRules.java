@@ -128,11 +128,10 @@ public final class VolumeJobRules {
         .filter(standby -> standby.getVolumesList().equals(move.getVolumesList()))
         .filter(standby -> standby.hasRound() && (hasRounds || !move.getVerifyAll()))
         .findFirst()
-        .ifPresent(
-            standby ->
-                move.setStandbyId(standby.getId())
-                    .setBaseId(standby.getBaseId())
-                    .setPredates(standby.getPredates()));
+        .ifPresent(standby ->
+            move.setStandbyId(standby.getId())
+                .setBaseId(standby.getBaseId())
+                .setPredates(standby.getPredates()));
     move.setByRounds(hasRounds && move.getStandbyId().isEmpty());
     move.setSpare(move.getSpare() && isCurrent && VolumeStandbys.settings(state, group) != null);
   }
@@ -206,13 +205,10 @@ public final class VolumeJobRules {
         .filter(node -> !node.getId().equals(task.getNodeId()))
         .sorted(Comparator.comparing(node -> MigrationRules.misfit(state, task, node) != null))
         .limit(DrainMovePlanner.REFUSALS_MAX)
-        .map(
-            node -> {
-              var refusal = targets.refusal(group, node, Migrations.TYPE);
-              return refusal == null
-                  ? busy(task, node.getId())
-                  : NodeNames.of(node) + ": " + refusal;
-            })
+        .map(node -> {
+          var refusal = targets.refusal(group, node, Migrations.TYPE);
+          return refusal == null ? busy(task, node.getId()) : NodeNames.of(node) + ": " + refusal;
+        })
         .collect(Collectors.joining("; ", "no node can take it now (", ")"));
   }
 

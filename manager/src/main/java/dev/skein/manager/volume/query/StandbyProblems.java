@@ -57,9 +57,8 @@ public record StandbyProblems(ClusterState state, Instant now) {
     }
     return VolumeStandbys.all(state).stream()
         .filter(job -> job.hasRound() && job.getClaimsCount() > 0)
-        .filter(
-            job ->
-                state.managers().stream().anyMatch(it -> it.getId().equals(job.getTargetNodeId())))
+        .filter(job ->
+            state.managers().stream().anyMatch(it -> it.getId().equals(job.getTargetNodeId())))
         .map(this::freezeRisk);
   }
 
@@ -149,10 +148,9 @@ public record StandbyProblems(ClusterState state, Instant now) {
             .toList();
     return target != null
         && failover.getVolumesList().stream()
-            .allMatch(
-                volume ->
-                    DeletedVolumes.isAbsent(target, volume)
-                        && others.stream().noneMatch(it -> DeletedVolumes.isListed(it, volume)));
+            .allMatch(volume ->
+                DeletedVolumes.isAbsent(target, volume)
+                    && others.stream().noneMatch(it -> DeletedVolumes.isListed(it, volume)));
   }
 
   private Problem failedOver(VolumeJob job) {

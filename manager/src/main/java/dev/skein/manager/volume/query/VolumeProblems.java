@@ -63,22 +63,19 @@ public record VolumeProblems(ClusterState state, Instant now) {
       Stream<VolumeBackupStates.Status> volumes,
       BiFunction<String, List<VolumeBackupStates.Status>, Problem.Builder> describer) {
     var byService = new TreeMap<String, List<VolumeBackupStates.Status>>();
-    volumes.forEach(
-        volume ->
-            volume
-                .services()
-                .forEach(
-                    name -> byService.computeIfAbsent(name, _ -> new ArrayList<>()).add(volume)));
+    volumes.forEach(volume ->
+        volume
+            .services()
+            .forEach(name -> byService.computeIfAbsent(name, _ -> new ArrayList<>()).add(volume)));
     return byService.entrySet().stream()
-        .map(
-            each -> {
-              var problem = describer.apply(each.getKey(), each.getValue());
-              var first = each.getValue().getFirst().services().getFirst();
-              if (!first.equals(each.getKey())) {
-                problem.setCausedBy(Problems.id(problem.getType(), first));
-              }
-              return problem.setService(each.getKey()).build();
-            });
+        .map(each -> {
+          var problem = describer.apply(each.getKey(), each.getValue());
+          var first = each.getValue().getFirst().services().getFirst();
+          if (!first.equals(each.getKey())) {
+            problem.setCausedBy(Problems.id(problem.getType(), first));
+          }
+          return problem.setService(each.getKey()).build();
+        });
   }
 
   private Problem.Builder failed(String service, List<VolumeBackupStates.Status> volumes) {
@@ -190,15 +187,14 @@ public record VolumeProblems(ClusterState state, Instant now) {
   private Stream<Problem> repositories() {
     return RepositoryHealth.all(state, now).stream()
         .filter(it -> it.health().isBad())
-        .map(
-            it ->
-                Problems.degraded(
-                        PROBLEM_TYPE_REPOSITORY_FAILING,
-                        "repository",
-                        it.name(),
-                        it.cause(),
-                        it.repair())
-                    .build());
+        .map(it ->
+            Problems.degraded(
+                    PROBLEM_TYPE_REPOSITORY_FAILING,
+                    "repository",
+                    it.name(),
+                    it.cause(),
+                    it.repair())
+                .build());
   }
 
   private String advice(VolumeBackupStates.Status volume, String node) {
@@ -248,13 +244,12 @@ public record VolumeProblems(ClusterState state, Instant now) {
     var more = volumes.size() - SHOWN_MAX;
     return volumes.stream()
             .limit(SHOWN_MAX)
-            .map(
-                it ->
-                    "%s on %s%s"
-                        .formatted(
-                            it.volume(),
-                            VolumeJobs.nodeName(state, it.nodeId()),
-                            it.last() == null ? "" : " (has an earlier backup)"))
+            .map(it ->
+                "%s on %s%s"
+                    .formatted(
+                        it.volume(),
+                        VolumeJobs.nodeName(state, it.nodeId()),
+                        it.last() == null ? "" : " (has an earlier backup)"))
             .collect(Collectors.joining(", "))
         + (more > 0 ? " and %d more in \"skein volume ls --cluster\"".formatted(more) : "");
   }
@@ -295,22 +290,21 @@ public record VolumeProblems(ClusterState state, Instant now) {
   private Stream<Problem> unmoved(Node node) {
     var name = NodeNames.of(node);
     return DrainMovePlanner.moving(state, node, now).stream()
-        .mapMulti(
-            (group, problems) -> {
-              var obstacle = DrainMovePlanner.obstacle(state, node, group, now);
-              var volume = group.volumes().getFirst();
-              if (obstacle != null) {
-                problems.accept(
-                    Problems.degraded(
-                            PROBLEM_TYPE_VOLUME_JOB_STUCK,
-                            "volume",
-                            name + "/" + volume,
-                            "The drain of node %s can't move volume %s: %s."
-                                .formatted(name, volume, obstacle),
-                            "Fix that and run \"skein volume move %2$s --from %1$s --to NODE\", or end the drain with \"skein node update --availability active %1$s\"."
-                                .formatted(name, volume))
-                        .build());
-              }
-            });
+        .mapMulti((group, problems) -> {
+          var obstacle = DrainMovePlanner.obstacle(state, node, group, now);
+          var volume = group.volumes().getFirst();
+          if (obstacle != null) {
+            problems.accept(
+                Problems.degraded(
+                        PROBLEM_TYPE_VOLUME_JOB_STUCK,
+                        "volume",
+                        name + "/" + volume,
+                        "The drain of node %s can't move volume %s: %s."
+                            .formatted(name, volume, obstacle),
+                        "Fix that and run \"skein volume move %2$s --from %1$s --to NODE\", or end the drain with \"skein node update --availability active %1$s\"."
+                            .formatted(name, volume))
+                    .build());
+          }
+        });
   }
 }

@@ -105,10 +105,8 @@ final class CheckpointRequests {
         var groups =
             CheckpointRules.groupsOf(state, service).stream()
                 .filter(group -> named != null || isUser(group.claims(), name))
-                .filter(
-                    group ->
-                        request.getNode().isEmpty()
-                            || group.nodeId().equals(nodes.getFirst().getId()))
+                .filter(group ->
+                    request.getNode().isEmpty() || group.nodeId().equals(nodes.getFirst().getId()))
                 .toList();
         if (groups.isEmpty()) {
           throw notFound("%s has no volume or kept disk on any node that was asked", name);

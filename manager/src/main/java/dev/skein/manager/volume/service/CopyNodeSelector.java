@@ -42,14 +42,11 @@ public record CopyNodeSelector(VolumeQueries questions) implements ExecBroker.Vo
     var found = questions.inventories(nodes, List.of(), VolumeFinder.PATIENCE);
     var old =
         found.byNode().entrySet().stream()
-            .flatMap(
-                it ->
-                    it.getValue().getRetiredList().stream()
-                        .map(copy -> Map.entry(it.getKey(), copy)))
-            .filter(
-                it ->
-                    it.getValue().getId().equals(name)
-                        || (request.getOldCopy() && it.getValue().getName().equals(name)))
+            .flatMap(it ->
+                it.getValue().getRetiredList().stream().map(copy -> Map.entry(it.getKey(), copy)))
+            .filter(it ->
+                it.getValue().getId().equals(name)
+                    || (request.getOldCopy() && it.getValue().getName().equals(name)))
             .max(Comparator.comparing(it -> it.getValue().getRetiredAt(), Times::compare))
             .orElse(null);
     requireRights(state, principal, old == null ? name : old.getValue().getName());
@@ -130,20 +127,18 @@ public record CopyNodeSelector(VolumeQueries questions) implements ExecBroker.Vo
     }
     var stack = name.substring(0, name.indexOf('_') + 1);
     Comparator<VolumeInventory> order =
-        Comparator.comparing(
-                (VolumeInventory it) ->
-                    !stack.isEmpty()
-                        && it.getVolumesList().stream()
-                            .anyMatch(other -> other.getName().startsWith(stack)))
+        Comparator.comparing((VolumeInventory it) ->
+                !stack.isEmpty()
+                    && it.getVolumesList().stream()
+                        .anyMatch(other -> other.getName().startsWith(stack)))
             .thenComparingLong(VolumeInventory::getFreeBytes);
     return state.nodes().values().stream()
         .filter(suits.and(NodeStates::isActive))
         .max(
             Comparator.comparing(
                 node -> Objects.requireNonNull(inventories.get(node.getId())), order))
-        .orElseThrow(
-            () ->
-                Rejection.precondition(
-                    "no active node suits the new volume %s: choose one with --node", name));
+        .orElseThrow(() ->
+            Rejection.precondition(
+                "no active node suits the new volume %s: choose one with --node", name));
   }
 }

@@ -81,9 +81,8 @@ final class VolumeListRows {
         group.tasks().stream()
             .filter(task -> task.getSlot() == 0)
             .filter(task -> VolumeGroup.volumesOf(state, task, group.nodeId()).contains(name))
-            .map(
-                task ->
-                    Objects.requireNonNull(state.service(task.getServiceId())).getSpec().getName());
+            .map(task ->
+                Objects.requireNonNull(state.service(task.getServiceId())).getSpec().getName());
     return Stream.concat(VolumeGroup.replicas(claims).stream(), global).distinct().toList();
   }
 

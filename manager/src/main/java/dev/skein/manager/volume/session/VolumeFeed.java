@@ -206,15 +206,14 @@ public final class VolumeFeed implements NodeFeed {
   /// The progress of the jobs in their present phases, by their ids.
   public Map<String, VolumeProgress> progress() {
     var all = new HashMap<String, VolumeProgress>();
-    heard.forEach(
-        (id, known) -> {
-          var phase = job(id).getPhase();
-          Stream.of(known.target, known.source)
-              .filter(report -> report.getPhase() == phase && !report.getDone())
-              .filter(report -> !report.getProgress().getActivity().isEmpty())
-              .findFirst()
-              .ifPresent(report -> all.put(id, report.getProgress()));
-        });
+    heard.forEach((id, known) -> {
+      var phase = job(id).getPhase();
+      Stream.of(known.target, known.source)
+          .filter(report -> report.getPhase() == phase && !report.getDone())
+          .filter(report -> !report.getProgress().getActivity().isEmpty())
+          .findFirst()
+          .ifPresent(report -> all.put(id, report.getProgress()));
+    });
     return all;
   }
 

@@ -71,12 +71,11 @@ public final class VolumeQueries extends VolumeAnswersGrpc.VolumeAnswersImplBase
     var pending = sendAll(nodes, question, patience);
     var all = pending.stream().map(Map.Entry::getValue).toArray(CompletableFuture<?>[]::new);
     return CompletableFuture.allOf(all)
-        .thenApply(
-            _ -> {
-              var answers = new TreeMap<String, VolumeAnswer>();
-              pending.forEach(each -> answers.put(each.getKey().getId(), each.getValue().join()));
-              return answers;
-            });
+        .thenApply(_ -> {
+          var answers = new TreeMap<String, VolumeAnswer>();
+          pending.forEach(each -> answers.put(each.getKey().getId(), each.getValue().join()));
+          return answers;
+        });
   }
 
   /// Asks nodes for their inventories, all at once.
@@ -116,12 +115,11 @@ public final class VolumeQueries extends VolumeAnswersGrpc.VolumeAnswersImplBase
     var _ =
         request
             .sent()
-            .thenAccept(
-                sent -> {
-                  if (!sent) {
-                    answer.complete(error("it is down, or has no session with the leader"));
-                  }
-                });
+            .thenAccept(sent -> {
+              if (!sent) {
+                answer.complete(error("it is down, or has no session with the leader"));
+              }
+            });
     var late = error("it has not answered within " + GoDuration.format(patience.toNanos()));
     return answer.completeOnTimeout(late, patience.toNanos(), TimeUnit.NANOSECONDS);
   }

@@ -74,11 +74,8 @@ final class VolumeReportWriter {
     var until = Times.timestamp(now.plus(BackupSettings.pauseLimit(job.getBackup())));
     return VolumeJobs.tasksOf(state, job).stream()
         .filter(task -> task.hasFrozenUntil() != isFrozen)
-        .map(
-            task ->
-                isFrozen
-                    ? task.toBuilder().setFrozenUntil(until)
-                    : task.toBuilder().clearFrozenUntil())
+        .map(task ->
+            isFrozen ? task.toBuilder().setFrozenUntil(until) : task.toBuilder().clearFrozenUntil())
         .map(task -> ChangeSets.update(task.build()))
         .toList();
   }

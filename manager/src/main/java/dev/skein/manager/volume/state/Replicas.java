@@ -51,9 +51,8 @@ public final class Replicas {
         .filter(other -> TaskStates.wantsToRun(other) || TaskStates.standsBy(other))
         .filter(other -> !Slot.of(other).equals(Slot.of(task)))
         .filter(other -> !isOnNode || other.getNodeId().equals(task.getNodeId()))
-        .anyMatch(
-            other ->
-                DataMount.written(revision(service, other)).stream().anyMatch(mount::isSameAs));
+        .anyMatch(other ->
+            DataMount.written(revision(service, other)).stream().anyMatch(mount::isSameAs));
   }
 
   private static TaskSpec revision(Service service, Task task) {

@@ -91,10 +91,9 @@ public final class VolumeBackupStates {
     return claims.isEmpty()
         ? names.stream().map(name -> List.of(nodeId, name))
         : claims.stream()
-            .flatMap(
-                claim ->
-                    claim.getSlotsList().stream()
-                        .map(slot -> List.of(claim.getService(), claim.getVolume(), slot)));
+            .flatMap(claim ->
+                claim.getSlotsList().stream()
+                    .map(slot -> List.of(claim.getService(), claim.getVolume(), slot)));
   }
 
   /// The volumes of all present replicas, also on nodes that are down or removed.

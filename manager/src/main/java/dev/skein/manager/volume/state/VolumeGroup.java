@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param volumes names as on the node, without placeholders; sorted
 /// @param claims also of replicas that have been assigned but have not started, of slots that were
-///     scaled away, and of removed services
+///   scaled away, and of removed services
 /// @param tasks those that have not ended: on the node, or waiting to return to it
 /// @param obstacles by the least that each prevents
 public record VolumeGroup(
@@ -162,15 +162,14 @@ public record VolumeGroup(
   /// Returns the second disk that the services name for the volumes, or "".
   public String disk(ClusterState state) {
     return claims.stream()
-        .flatMap(
-            claim ->
-                serviceOf(state, claim)
-                    .getSpec()
-                    .getTaskTemplate()
-                    .getContainerSpec()
-                    .getMountsList()
-                    .stream()
-                    .filter(mount -> mount.getSource().equals(claim.getVolume())))
+        .flatMap(claim ->
+            serviceOf(state, claim)
+                .getSpec()
+                .getTaskTemplate()
+                .getContainerSpec()
+                .getMountsList()
+                .stream()
+                .filter(mount -> mount.getSource().equals(claim.getVolume())))
         .map(mount -> Mounts.disk(mount.getVolumeOptions().getLabelsMap()))
         .max(Comparator.naturalOrder())
         .orElse("");
@@ -296,16 +295,14 @@ public record VolumeGroup(
         }
       }
       var claims = new ArrayList<VolumeClaim>();
-      slots.forEach(
-          (service, sources) ->
-              sources.forEach(
-                  (source, numbers) ->
-                      claims.add(
-                          VolumeClaim.newBuilder()
-                              .setService(service)
-                              .setVolume(source)
-                              .addAllSlots(numbers)
-                              .build())));
+      slots.forEach((service, sources) ->
+          sources.forEach((source, numbers) ->
+              claims.add(
+                  VolumeClaim.newBuilder()
+                      .setService(service)
+                      .setVolume(source)
+                      .addAllSlots(numbers)
+                      .build())));
       return new VolumeGroup(
           nodeId, List.copyOf(volumes), claims, List.copyOf(tasks.values()), obstacles);
     }

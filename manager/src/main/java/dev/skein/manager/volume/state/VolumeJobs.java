@@ -75,9 +75,8 @@ public final class VolumeJobs {
   /// The job that has one of a node's volumes, as source or target; null if none has.
   public static @Nullable VolumeJob of(ClusterState state, String nodeId, List<String> volumes) {
     return volumes.stream()
-        .flatMap(
-            name ->
-                Stream.of(UniqueClaims.lostVolume(nodeId, name), UniqueClaims.volume(nodeId, name)))
+        .flatMap(name ->
+            Stream.of(UniqueClaims.lostVolume(nodeId, name), UniqueClaims.volume(nodeId, name)))
         .map(state.claims()::get)
         .filter(Objects::nonNull)
         .findFirst()
@@ -108,10 +107,9 @@ public final class VolumeJobs {
   /// Whether any volumes are on their way from the node.
   public static boolean isMovingFrom(ClusterState state, String nodeId) {
     return unfinished(state).stream()
-        .anyMatch(
-            job ->
-                job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE
-                    && job.getSourceNodeId().equals(nodeId));
+        .anyMatch(job ->
+            job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE
+                && job.getSourceNodeId().equals(nodeId));
   }
 
   /// Returns the jobs that take volumes from a node without its help, and whose copies it still
@@ -179,15 +177,13 @@ public final class VolumeJobs {
   public static boolean hasCreated(ClusterState state, Task task, String nodeId) {
     return state.objects(Kinds.VOLUME_JOB).values().stream()
         .filter(job -> nodeId.equals(job.getSourceNodeId()) || nodeId.equals(job.getTargetNodeId()))
-        .filter(
-            job ->
-                (isFinished(job) || job.getUploading())
-                    && stopsTasks(job)
-                    && job.getType() != VolumeJobType.VOLUME_JOB_TYPE_MIGRATION)
-        .filter(
-            job ->
-                StandbySettings.isFailover(job)
-                    || Times.compare(job.getCreatedAt(), task.getCreatedAt()) <= 0)
+        .filter(job ->
+            (isFinished(job) || job.getUploading())
+                && stopsTasks(job)
+                && job.getType() != VolumeJobType.VOLUME_JOB_TYPE_MIGRATION)
+        .filter(job ->
+            StandbySettings.isFailover(job)
+                || Times.compare(job.getCreatedAt(), task.getCreatedAt()) <= 0)
         .filter(job -> Times.compare(task.getCreatedAt(), job.getUpdatedAt()) <= 0)
         .anyMatch(job -> concerns(state, job, task));
   }

@@ -60,10 +60,9 @@ public final class VolumeReferences {
     state.services().values().stream().filter(it -> !it.getPendingDelete()).forEach(services::add);
     state.objects(Kinds.STACK).values().stream()
         .filter(Stacks::isDeploying)
-        .flatMap(
-            it ->
-                Stacks.deployed(Stacks.definition(state, Stacks.latest(it)), Stacks.latest(it))
-                    .stream())
+        .flatMap(it ->
+            Stacks.deployed(Stacks.definition(state, Stacks.latest(it)), Stacks.latest(it))
+                .stream())
         .filter(it -> state.serviceByName(it.getSpec().getName()) == null)
         .forEach(it -> services.add(Service.newBuilder().setSpec(it.getSpec()).build()));
     return services;
@@ -92,11 +91,10 @@ public final class VolumeReferences {
     var name = service.getSpec().getName();
     var user = VolumeUser.newBuilder().setVolume(volume).setUser("service " + name);
     state.tasksOfServiceOnNode(service.getId(), node.getId()).stream()
-        .filter(
-            task ->
-                Replicas.traits(state, service).isPinned()
-                    && TaskStates.isLive(task)
-                    && task.getSlot() > 0)
+        .filter(task ->
+            Replicas.traits(state, service).isPinned()
+                && TaskStates.isLive(task)
+                && task.getSlot() > 0)
         .filter(task -> VolumeGroup.volumesOf(state, task, node.getId()).contains(volume))
         .forEach(task -> user.addReplicas(name + "." + task.getSlot()));
     return user;
@@ -119,10 +117,9 @@ public final class VolumeReferences {
   private static boolean claims(ClusterState state, Node node, Service service, String volume) {
     return node.getVolumeClaimsList().stream()
         .filter(claim -> claim.getService().equals(service.getSpec().getName()))
-        .anyMatch(
-            claim ->
-                claim.getSlotsList().stream()
-                    .anyMatch(
-                        slot -> VolumeGroup.name(state, node.getId(), claim, slot).equals(volume)));
+        .anyMatch(claim ->
+            claim.getSlotsList().stream()
+                .anyMatch(
+                    slot -> VolumeGroup.name(state, node.getId(), claim, slot).equals(volume)));
   }
 }

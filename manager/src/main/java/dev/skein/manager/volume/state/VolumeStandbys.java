@@ -58,10 +58,9 @@ public final class VolumeStandbys {
     var node = VolumeClaimHolders.find(state, group.nodeId());
     var stored = node == null ? List.<VolumeClaim>of() : node.getVolumeClaimsList();
     return group.volumes().stream()
-        .allMatch(
-            volume ->
-                VolumeBackupStates.claimsOf(state, group, volume).stream()
-                    .anyMatch(claim -> stored.stream().anyMatch(it -> overlap(it, claim))));
+        .allMatch(volume ->
+            VolumeBackupStates.claimsOf(state, group, volume).stream()
+                .anyMatch(claim -> stored.stream().anyMatch(it -> overlap(it, claim))));
   }
 
   private static boolean overlap(VolumeClaim first, VolumeClaim second) {
@@ -155,14 +154,13 @@ public final class VolumeStandbys {
       ClusterState state, String nodeId, List<String> volumes) {
     return of(state, nodeId, volumes).stream()
         .filter(standby -> standby.hasRound() && standby.getStandby().getFailover())
-        .filter(
-            standby -> {
-              var node = state.node(standby.getTargetNodeId());
-              return node != null
-                  && !NodeStates.isDown(node)
-                  && NodeStates.isActive(node)
-                  && !NodeConditions.failsStarts(node);
-            })
+        .filter(standby -> {
+          var node = state.node(standby.getTargetNodeId());
+          return node != null
+              && !NodeStates.isDown(node)
+              && NodeStates.isActive(node)
+              && !NodeConditions.failsStarts(node);
+        })
         .findFirst()
         .orElse(null);
   }

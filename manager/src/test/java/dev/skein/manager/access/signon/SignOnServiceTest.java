@@ -244,9 +244,8 @@ final class SignOnServiceTest {
     requireRefused(settings.toBuilder(), "lacks HTTPS");
     answers.put(DISCOVERY, " ".repeat(300_000));
     requireRefused(settings.toBuilder(), "is unusable");
-    assertThatThrownBy(
-            () ->
-                addUser("x", USER_ROLE_VIEWER, SsoMapping.newBuilder().addEmails("*@example.com")))
+    assertThatThrownBy(() ->
+            addUser("x", USER_ROLE_VIEWER, SsoMapping.newBuilder().addEmails("*@example.com")))
         .hasMessageContaining("@example.com for a whole domain");
   }
 

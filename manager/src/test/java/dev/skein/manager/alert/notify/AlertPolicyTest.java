@@ -58,12 +58,11 @@ class AlertPolicyTest {
 
   private List<String> messages() {
     return sent.stream()
-        .map(
-            message ->
-                Stream.concat(
-                        message.getProblemsList().stream().map(it -> "+" + it.getName()),
-                        message.getRecoveredList().stream().map(it -> "-" + it.getName()))
-                    .reduce("", String::concat))
+        .map(message ->
+            Stream.concat(
+                    message.getProblemsList().stream().map(it -> "+" + it.getName()),
+                    message.getRecoveredList().stream().map(it -> "-" + it.getName()))
+                .reduce("", String::concat))
         .toList();
   }
 
@@ -247,9 +246,8 @@ class AlertPolicyTest {
     var text = "ü".repeat(600);
     var problems =
         IntStream.range(0, 1000)
-            .mapToObj(
-                i ->
-                    Problems.failing(PROBLEM_TYPE_REPLICAS_FAILING, "service", "s" + i, text, text))
+            .mapToObj(i ->
+                Problems.failing(PROBLEM_TYPE_REPLICAS_FAILING, "service", "s" + i, text, text))
             .map(Problem.Builder::build)
             .toArray(Problem[]::new);
     receiverWorks = false;

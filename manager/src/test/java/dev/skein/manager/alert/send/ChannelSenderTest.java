@@ -211,19 +211,18 @@ class ChannelSenderTest {
     final CompletableFuture<Boolean> left = new CompletableFuture<>();
 
     EndlessServer(String start, String repeated, Duration pause) throws IOException {
-      Thread.startVirtualThread(
-          () -> {
-            try (var client = socket.accept()) {
-              reached.complete(true);
-              client.getOutputStream().write(start.getBytes(UTF_8));
-              while (!socket.isClosed()) {
-                client.getOutputStream().write(repeated.getBytes(UTF_8));
-                Wait.pauseUninterruptibly(pause);
-              }
-            } catch (IOException gone) {
-              left.complete(true);
-            }
-          });
+      Thread.startVirtualThread(() -> {
+        try (var client = socket.accept()) {
+          reached.complete(true);
+          client.getOutputStream().write(start.getBytes(UTF_8));
+          while (!socket.isClosed()) {
+            client.getOutputStream().write(repeated.getBytes(UTF_8));
+            Wait.pauseUninterruptibly(pause);
+          }
+        } catch (IOException gone) {
+          left.complete(true);
+        }
+      });
     }
 
     void send(ChannelSender sender, String scheme) throws IOException, InterruptedException {
@@ -247,11 +246,10 @@ class ChannelSenderTest {
   void aReceiverThatTricklesIsLeftInTime(String scheme) throws Exception {
     try (var slow = trickling(scheme)) {
       assertThatIOException()
-          .isThrownBy(
-              () ->
-                  slow.send(
-                      new ChannelSender(Map.of(), Duration.ofSeconds(2), InetAddress::getAllByName),
-                      scheme))
+          .isThrownBy(() ->
+              slow.send(
+                  new ChannelSender(Map.of(), Duration.ofSeconds(2), InetAddress::getAllByName),
+                  scheme))
           .withMessage("no answer within 2 seconds");
       // On a busy machine the time may end before the connection begins.
       assertThat(!slow.reached.isDone() || slow.left.get()).isTrue();
@@ -263,11 +261,10 @@ class ChannelSenderTest {
   void anInterruptClosesTheConnection(String scheme) throws Exception {
     try (var slow = trickling(scheme)) {
       var sending =
-          new FutureTask<>(
-              () -> {
-                slow.send(sender, scheme);
-                return true;
-              });
+          new FutureTask<>(() -> {
+            slow.send(sender, scheme);
+            return true;
+          });
       var thread = Thread.startVirtualThread(sending);
       slow.reached.get();
 

@@ -222,11 +222,8 @@ class RealReceiversTest {
         Map.of(sender, url.replace("localhost", "127.0.0.1"), new ChannelSender(Map.of()), url)
             .entrySet()) {
       assertThatIOException()
-          .isThrownBy(
-              () ->
-                  untrusted
-                      .getKey()
-                      .send(channel(untrusted.getValue(), ALERT_FORMAT_NTFY), MESSAGE))
+          .isThrownBy(() ->
+              untrusted.getKey().send(channel(untrusted.getValue(), ALERT_FORMAT_NTFY), MESSAGE))
           .withMessageContaining("certificate");
     }
     assertThatIOException()

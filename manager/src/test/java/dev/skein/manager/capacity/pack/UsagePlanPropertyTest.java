@@ -55,10 +55,8 @@ class UsagePlanPropertyTest {
         relieved +=
             (int)
                 plan.getNodesList().stream()
-                    .filter(
-                        node ->
-                            !node.getEmptied()
-                                && node.getReplicasAfter() < node.getReplicasBefore())
+                    .filter(node ->
+                        !node.getEmptied() && node.getReplicasAfter() < node.getReplicasBefore())
                     .count();
       }
     }
@@ -159,11 +157,10 @@ class UsagePlanPropertyTest {
       var here = on(node);
       return keepsRules(node)
           && IntStream.range(0, 4)
-              .allMatch(
-                  i ->
-                      here.stream().mapToDouble(each -> each.needs.get(i)).sum()
-                              + (i < 2 ? 0.2 : 0.001) * MeasuredDemand.MARGIN
-                          <= sizes[node] + 1e-6);
+              .allMatch(i ->
+                  here.stream().mapToDouble(each -> each.needs.get(i)).sum()
+                          + (i < 2 ? 0.2 : 0.001) * MeasuredDemand.MARGIN
+                      <= sizes[node] + 1e-6);
     }
 
     long spread(String service, int modulus) {

@@ -64,13 +64,12 @@ class SoleWriterTest {
   void countWriters() {
     world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
     join("a");
-    world.afterEachPlan(
-        state ->
-            state.tasks().values().stream()
-                .filter(this::mayWrite)
-                .collect(Collectors.groupingBy(Task::getSlot, Collectors.counting()))
-                .values()
-                .forEach(count -> writersMax = Math.max(writersMax, count)));
+    world.afterEachPlan(state ->
+        state.tasks().values().stream()
+            .filter(this::mayWrite)
+            .collect(Collectors.groupingBy(Task::getSlot, Collectors.counting()))
+            .values()
+            .forEach(count -> writersMax = Math.max(writersMax, count)));
   }
 
   private World join(String... names) {

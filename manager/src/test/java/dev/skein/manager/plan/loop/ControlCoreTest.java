@@ -275,10 +275,9 @@ class ControlCoreTest {
       var reasons = new WaitReasons(store.state());
       assertThat(store.state().tasks().values())
           .hasSize(10_000)
-          .allSatisfy(
-              task ->
-                  assertThat(reasons.explained(task).getStatus().getErr())
-                      .isEqualTo("no suitable node (1 node not ready)"));
+          .allSatisfy(task ->
+              assertThat(reasons.explained(task).getStatus().getErr())
+                  .isEqualTo("no suitable node (1 node not ready)"));
     }
   }
 
@@ -308,12 +307,11 @@ class ControlCoreTest {
     assertThat(sets).hasSize(1);
     assertThat(sets.getFirst().getChangesList())
         .singleElement()
-        .satisfies(
-            change -> {
-              var task = change.getCreate().getTask();
-              assertThat(task.getStatus().getState()).isEqualTo(TaskState.TASK_STATE_ASSIGNED);
-              assertThat(task.getNodeId()).isEqualTo("node-0");
-            });
+        .satisfies(change -> {
+          var task = change.getCreate().getTask();
+          assertThat(task.getStatus().getState()).isEqualTo(TaskState.TASK_STATE_ASSIGNED);
+          assertThat(task.getNodeId()).isEqualTo("node-0");
+        });
   }
 
   @Test

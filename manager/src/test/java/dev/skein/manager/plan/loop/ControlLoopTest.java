@@ -214,13 +214,11 @@ class ControlLoopTest {
       commit(
           ChangeSets.status(
               task, task.getStatus().toBuilder().setState(TaskState.TASK_STATE_FAILED).build()));
-      await(
-          state ->
-              state.tasks().values().stream()
-                  .anyMatch(
-                      each ->
-                          each.getRestarts() == 1
-                              && each.getDesiredState() == TaskState.TASK_STATE_RUNNING));
+      await(state ->
+          state.tasks().values().stream()
+              .anyMatch(each ->
+                  each.getRestarts() == 1
+                      && each.getDesiredState() == TaskState.TASK_STATE_RUNNING));
     }
   }
 

@@ -238,11 +238,10 @@ class NaiveRankingTest {
       for (var task : state.tasksOfService(service.getId())) {
         if (is(task, TaskState.TASK_STATE_PENDING)) {
           best(suitable, service, asked.spreadOver())
-              .ifPresent(
-                  use -> {
-                    use.services.add(service);
-                    chosen.put(task.getId(), use.node.getId());
-                  });
+              .ifPresent(use -> {
+                use.services.add(service);
+                chosen.put(task.getId(), use.node.getId());
+              });
         }
       }
     }

@@ -202,15 +202,10 @@ class SpecRulesTest {
   @Test
   void onePortOfEachProtocolAndManyChosenOnesAreFine() throws Rejection {
     assertThatNoException()
-        .isThrownBy(
-            () ->
-                ServiceSpecRules.check(
-                    publishing(
-                        "web",
-                        ingress(80, 80),
-                        udp(ingress(80, 80)),
-                        ingress(0, 81),
-                        ingress(0, 82))));
+        .isThrownBy(() ->
+            ServiceSpecRules.check(
+                publishing(
+                    "web", ingress(80, 80), udp(ingress(80, 80)), ingress(0, 81), ingress(0, 82))));
   }
 
   @Test

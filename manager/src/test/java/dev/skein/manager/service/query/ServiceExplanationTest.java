@@ -258,11 +258,10 @@ class ServiceExplanationTest {
     world.settle();
     var explained = explain();
     assertThat(explained.getSentencesList())
-        .anyMatch(
-            sentence ->
-                sentence.startsWith("Its update has stopped: update paused due to failure")
-                    && sentence.contains("exit code 1")
-                    && sentence.contains("skein service update --rollback web"));
+        .anyMatch(sentence ->
+            sentence.startsWith("Its update has stopped: update paused due to failure")
+                && sentence.contains("exit code 1")
+                && sentence.contains("skein service update --rollback web"));
     assertThat(explained.getAsDesired()).isFalse();
   }
 

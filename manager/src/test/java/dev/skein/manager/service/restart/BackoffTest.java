@@ -72,12 +72,11 @@ class BackoffTest {
 
   private List<Duration> delays(int count) {
     return IntStream.range(0, count)
-        .mapToObj(
-            failure -> {
-              var delay = failAndTellTheDelay();
-              world.passWorking(delay);
-              return delay;
-            })
+        .mapToObj(failure -> {
+          var delay = failAndTellTheDelay();
+          world.passWorking(delay);
+          return delay;
+        })
         .toList();
   }
 

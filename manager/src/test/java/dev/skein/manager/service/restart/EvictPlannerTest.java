@@ -49,11 +49,10 @@ class EvictPlannerTest {
     world.drain(old.getNodeId()).settle();
     assertThat(world.live("web"))
         .singleElement()
-        .satisfies(
-            task -> {
-              assertThat(task.getNodeId()).isNotEqualTo(old.getNodeId());
-              assertThat(task.getDesiredState()).isEqualTo(TaskState.TASK_STATE_READY);
-            });
+        .satisfies(task -> {
+          assertThat(task.getNodeId()).isNotEqualTo(old.getNodeId());
+          assertThat(task.getDesiredState()).isEqualTo(TaskState.TASK_STATE_READY);
+        });
     world.work();
     assertThat(world.running("web")).hasSize(1);
   }

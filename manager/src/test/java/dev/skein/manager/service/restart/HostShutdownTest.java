@@ -53,11 +53,10 @@ class HostShutdownTest {
     for (var service : services) {
       assertThat(world.running(service))
           .singleElement()
-          .satisfies(
-              task -> {
-                assertThat(before).extracting(Task::getId).doesNotContain(task.getId());
-                assertThat(task.getRestarts()).isZero();
-              });
+          .satisfies(task -> {
+            assertThat(before).extracting(Task::getId).doesNotContain(task.getId());
+            assertThat(task.getRestarts()).isZero();
+          });
     }
   }
 

@@ -450,11 +450,10 @@ class PlaceBeforeStopTest {
   void olderManagersGetNoNewFieldsAndTheReplicaStillKeepsRunning() {
     world.cluster(5).featureLevel(9);
     world.node("a", node -> node.setDescription(node.getDescriptionBuilder().setFeatureLevel(9)));
-    world.afterEachPlan(
-        state -> {
-          state.tasks().values().forEach(task -> assertThat(beyond(9, task)).isNull());
-          assertThat(beyond(9, world.service("web"))).isNull();
-        });
+    world.afterEachPlan(state -> {
+      state.tasks().values().forEach(task -> assertThat(beyond(9, task)).isNull());
+      assertThat(beyond(9, world.service("web"))).isNull();
+    });
     world.create(sized("web", 1, 3)).work().newArgs("web", "new").passWorking(MINUTE);
     world.fail(world.running("web").getFirst()).passWorking(MINUTE);
     resize("web", 5);

@@ -82,16 +82,14 @@ final class DispatchLoopTest {
     loop.start();
     assertThat(List.of(told.take(), told.take())).endsWith("n1 HEARTBEAT");
 
-    loop.execute(
-        () -> {
-          loop.received(stream, HEARTBEAT);
-          now = now.plusSeconds(1);
-          loop.execute(
-              () -> {
-                now = now.plusMillis(3_100);
-                loop.received(stream, HEARTBEAT);
-              });
-        });
+    loop.execute(() -> {
+      loop.received(stream, HEARTBEAT);
+      now = now.plusSeconds(1);
+      loop.execute(() -> {
+        now = now.plusMillis(3_100);
+        loop.received(stream, HEARTBEAT);
+      });
+    });
 
     assertThat(List.of(told.take(), told.take())).containsOnly("n1 HEARTBEAT");
   }

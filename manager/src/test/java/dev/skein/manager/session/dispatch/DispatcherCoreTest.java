@@ -641,12 +641,11 @@ final class DispatcherCoreTest {
     world.pass(TICK);
     assertThat(endpoints(first))
         .singleElement()
-        .satisfies(
-            endpoint -> {
-              assertThat(endpoint.getTaskId()).isEqualTo("t1");
-              assertThat(endpoint.getAddr()).isEqualTo("10.0.0.2");
-              assertThat(endpoint.getDraining()).isFalse();
-            });
+        .satisfies(endpoint -> {
+          assertThat(endpoint.getTaskId()).isEqualTo("t1");
+          assertThat(endpoint.getAddr()).isEqualTo("10.0.0.2");
+          assertThat(endpoint.getDraining()).isFalse();
+        });
 
     world.closed(second, false);
     world.pass(PERIOD.multipliedBy(2), first);

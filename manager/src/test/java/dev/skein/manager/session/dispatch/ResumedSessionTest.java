@@ -109,12 +109,11 @@ final class ResumedSessionTest {
 
   private static List<String> completeTables(List<DispatcherMessage> sent) {
     return sent.stream()
-        .filter(
-            each ->
-                each.getMesh().getComplete()
-                    || each.getNetworks().getComplete()
-                    || each.getTunnel().getComplete()
-                    || each.getRouting().getComplete())
+        .filter(each ->
+            each.getMesh().getComplete()
+                || each.getNetworks().getComplete()
+                || each.getTunnel().getComplete()
+                || each.getRouting().getComplete())
         .map(each -> each.getMessageCase().name())
         .toList();
   }

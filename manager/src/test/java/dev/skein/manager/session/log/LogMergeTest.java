@@ -79,13 +79,12 @@ final class LogMergeTest {
   /// Lines such as `5a`, written at second 5; with `+` at the end the next one goes on with it.
   private static List<LogLine> lines(String... texts) {
     return Stream.of(texts)
-        .map(
-            text ->
-                LogLine.newBuilder()
-                    .setTimestamp(Timestamp.newBuilder().setSeconds(text.charAt(0) - '0'))
-                    .setLine(ByteString.copyFromUtf8(text.replace("+", "")))
-                    .setPartial(text.endsWith("+"))
-                    .build())
+        .map(text ->
+            LogLine.newBuilder()
+                .setTimestamp(Timestamp.newBuilder().setSeconds(text.charAt(0) - '0'))
+                .setLine(ByteString.copyFromUtf8(text.replace("+", "")))
+                .setPartial(text.endsWith("+"))
+                .build())
         .toList();
   }
 

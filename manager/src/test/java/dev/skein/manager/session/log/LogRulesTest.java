@@ -52,12 +52,11 @@ final class LogRulesTest {
             "repeats too much",
             "a".repeat(1_001),
             "the limit is 1000")
-        .forEach(
-            (pattern, cause) ->
-                assertThatIllegalArgumentException()
-                    .as(pattern)
-                    .isThrownBy(() -> matches(pattern, ""))
-                    .withMessageContaining(cause));
+        .forEach((pattern, cause) ->
+            assertThatIllegalArgumentException()
+                .as(pattern)
+                .isThrownBy(() -> matches(pattern, ""))
+                .withMessageContaining(cause));
   }
 
   @Test

@@ -69,15 +69,14 @@ class RestorePlanTest {
 
   private List<String> jobs(String request) throws Exception {
     return plan(request).jobs.stream()
-        .map(
-            job ->
-                "%s %s %s>%s %s"
-                    .formatted(
-                        job.getSnapshotsList().stream().map(VolumeSnapshot::getId).toList(),
-                        job.getVolumesList(),
-                        job.getSourceNodeId(),
-                        job.getTargetNodeId(),
-                        VolumeGroup.replicas(job.getClaimsList())))
+        .map(job ->
+            "%s %s %s>%s %s"
+                .formatted(
+                    job.getSnapshotsList().stream().map(VolumeSnapshot::getId).toList(),
+                    job.getVolumesList(),
+                    job.getSourceNodeId(),
+                    job.getTargetNodeId(),
+                    VolumeGroup.replicas(job.getClaimsList())))
         .toList();
   }
 

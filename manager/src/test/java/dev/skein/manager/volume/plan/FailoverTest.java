@@ -305,12 +305,8 @@ class FailoverTest {
   @ParameterizedTest
   @CsvSource({"0, true", "1, false"})
   void aRejectedReplicaFailsOverOnlyIfItWillBeRestarted(int maxAttempts, boolean failsOver) {
-    edit(
-        spec ->
-            World.restartPolicy(spec)
-                .setMaxAttempts(maxAttempts)
-                .getDelayBuilder()
-                .setSeconds(600));
+    edit(spec ->
+        World.restartPolicy(spec).setMaxAttempts(maxAttempts).getDelayBuilder().setSeconds(600));
     world.fail(world.slot("db", 1)).settle();
     world.report(world.slot("db", 1), TaskState.TASK_STATE_REJECTED, "read-only file system");
     disk("z", NodeAilment.NODE_AILMENT_HANGS);

@@ -187,12 +187,11 @@ class MigrationTest {
             "lacks the machine type pc-q35-7.2", VmSupport.Builder::clearMachineTypes,
             "its QEMU 6.10.1 is older", vm -> vm.setQemuVersion("6.10.1"),
             "firmware for UEFI", VmSupport.Builder::clearUefi)
-        .forEach(
-            (reason, edit) -> {
-              lab.join("a", edit);
-              assertRefused(task, "a", reason);
-              assertRefused(task, "", reason);
-            });
+        .forEach((reason, edit) -> {
+          lab.join("a", edit);
+          assertRefused(task, "a", reason);
+          assertRefused(task, "", reason);
+        });
     world.nodes("old");
     assertRefused(task, "old", "too old");
     assertRefused(task, "z", "there already");

@@ -163,17 +163,16 @@ class ClusterVolumeServiceTest {
     return Stream.concat(
             list.getWarningsList().stream(),
             list.getVolumesList().stream()
-                .map(
-                    row ->
-                        "%s %s %d %s %s%s"
-                            .formatted(
-                                row.getName(),
-                                row.getNode(),
-                                row.getBytes() >> 20,
-                                row.getReplicasList(),
-                                row.getStatus(),
-                                row.getRetired().getId())
-                            .strip()))
+                .map(row ->
+                    "%s %s %d %s %s%s"
+                        .formatted(
+                            row.getName(),
+                            row.getNode(),
+                            row.getBytes() >> 20,
+                            row.getReplicasList(),
+                            row.getStatus(),
+                            row.getRetired().getId())
+                        .strip()))
         .toList();
   }
 

@@ -94,14 +94,13 @@ public final class GroupCommit {
   ///
   /// @param results one for each record
   public void applied(ProposalBatch batch, long index, List<?> results) {
-    completions.execute(
-        () -> {
-          int next = 0;
-          for (Proposal proposal : batch.proposals()) {
-            Object result = proposal.record == null ? index : results.get(next++);
-            proposal.future.complete(new AppliedRecord(index, result));
-          }
-        });
+    completions.execute(() -> {
+      int next = 0;
+      for (Proposal proposal : batch.proposals()) {
+        Object result = proposal.record == null ? index : results.get(next++);
+        proposal.future.complete(new AppliedRecord(index, result));
+      }
+    });
   }
 
   /// An entry is no longer in flight; its proposals fail unless they were applied.

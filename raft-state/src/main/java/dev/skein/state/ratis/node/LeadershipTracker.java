@@ -42,14 +42,13 @@ final class LeadershipTracker implements AutoCloseable {
   }
 
   void ready(long term) {
-    post(
-        () -> {
-          // The step-down may have been noticed before the readiness.
-          if (leadingTerm != term && !failed && !removed && stillLeading.test(term)) {
-            lose();
-            lead(term);
-          }
-        });
+    post(() -> {
+      // The step-down may have been noticed before the readiness.
+      if (leadingTerm != term && !failed && !removed && stillLeading.test(term)) {
+        lose();
+        lead(term);
+      }
+    });
   }
 
   private void lead(long term) {
@@ -83,12 +82,11 @@ final class LeadershipTracker implements AutoCloseable {
   void check() {
     long term = leadingTerm;
     if (term != NONE && !stillLeading.test(term)) {
-      post(
-          () -> {
-            if (leadingTerm != NONE && !stillLeading.test(leadingTerm)) {
-              lose();
-            }
-          });
+      post(() -> {
+        if (leadingTerm != NONE && !stillLeading.test(leadingTerm)) {
+          lose();
+        }
+      });
     }
   }
 
@@ -100,13 +98,12 @@ final class LeadershipTracker implements AutoCloseable {
   }
 
   void leader(@Nullable String id) {
-    post(
-        () -> {
-          if (!Objects.equals(leader, id)) {
-            leader = id;
-            listener.leaderChanged(id);
-          }
-        });
+    post(() -> {
+      if (!Objects.equals(leader, id)) {
+        leader = id;
+        listener.leaderChanged(id);
+      }
+    });
   }
 
   /// Ignores configurations older than the latest known: after a restart, entries since the last
@@ -114,19 +111,18 @@ final class LeadershipTracker implements AutoCloseable {
   ///
   /// @param index of the entry with this configuration
   void members(long index, List<RaftMember> now) {
-    post(
-        () -> {
-          if (index < membersIndex) {
-            return;
-          }
-          membersIndex = index;
-          boolean included = now.stream().anyMatch(any -> any.id().equals(self));
-          // A joining member first sees configurations from before it was added.
-          if (member && !included) {
-            remove();
-          }
-          member = included;
-        });
+    post(() -> {
+      if (index < membersIndex) {
+        return;
+      }
+      membersIndex = index;
+      boolean included = now.stream().anyMatch(any -> any.id().equals(self));
+      // A joining member first sees configurations from before it was added.
+      if (member && !included) {
+        remove();
+      }
+      member = included;
+    });
   }
 
   void removed() {
@@ -146,14 +142,13 @@ final class LeadershipTracker implements AutoCloseable {
   }
 
   void failed(Throwable cause) {
-    post(
-        () -> {
-          if (!failed && !removed) {
-            failed = true;
-            lose();
-            listener.failed(cause);
-          }
-        });
+    post(() -> {
+      if (!failed && !removed) {
+        failed = true;
+        lose();
+        listener.failed(cause);
+      }
+    });
   }
 
   private void lose() {
@@ -166,14 +161,13 @@ final class LeadershipTracker implements AutoCloseable {
 
   private void post(Runnable event) {
     try {
-      events.execute(
-          () -> {
-            try {
-              event.run();
-            } catch (RuntimeException e) {
-              LOG.error("a listener of Raft's events failed", e);
-            }
-          });
+      events.execute(() -> {
+        try {
+          event.run();
+        } catch (RuntimeException e) {
+          LOG.error("a listener of Raft's events failed", e);
+        }
+      });
     } catch (RejectedExecutionException closed) {
       LOG.debug("event after the end", closed);
     }

@@ -207,16 +207,14 @@ final class RaftHealthWatch implements AutoCloseable {
     // A call to a server with a hanging disk may itself hang.
     Thread.ofVirtual()
         .name("raft-hand-over")
-        .start(
-            () -> {
-              var _ =
-                  membership
-                      .transfer(id, timing.proposal())
-                      .exceptionally(
-                          failure -> {
-                            LOG.warn("handing over to {}: {}", id, failure.getMessage());
-                            return null;
-                          });
-            });
+        .start(() -> {
+          var _ =
+              membership
+                  .transfer(id, timing.proposal())
+                  .exceptionally(failure -> {
+                    LOG.warn("handing over to {}: {}", id, failure.getMessage());
+                    return null;
+                  });
+        });
   }
 }

@@ -160,11 +160,10 @@ public final class RaftNode implements AutoCloseable {
     }
     return reads
         .confirm()
-        .thenCompose(
-            confirmed ->
-                confirmed
-                    ? CompletableFuture.completedFuture(appliedIndex())
-                    : commitBarrier(deadline));
+        .thenCompose(confirmed ->
+            confirmed
+                ? CompletableFuture.completedFuture(appliedIndex())
+                : commitBarrier(deadline));
   }
 
   private CompletableFuture<Long> commitBarrier(long deadlineNanos) {
@@ -216,9 +215,8 @@ public final class RaftNode implements AutoCloseable {
     try {
       return Optional.ofNullable(running)
           .map(member -> member.getRaftLog().getLastEntryTermIndex())
-          .or(
-              () ->
-                  Optional.ofNullable(machine.getLatestSnapshot()).map(SnapshotInfo::getTermIndex))
+          .or(() ->
+              Optional.ofNullable(machine.getLatestSnapshot()).map(SnapshotInfo::getTermIndex))
           .map(last -> new LogPosition(last.getTerm(), last.getIndex()));
     } catch (IllegalStateException logClosed) {
       return Optional.empty();

@@ -47,21 +47,20 @@ public final class RaftStore implements ClusterStore {
     }
     var began = node.nanoTime();
     return node.propose(set.toByteArray())
-        .handle(
-            (applied, failure) -> {
-              if (failure != null) {
-                failures.increment();
-                throw new CompletionException(failure);
-              }
-              var end = node.nanoTime();
-              commits.addNanos(end - began);
-              slow.add(began, end);
-              return switch ((ChangeOutcome) applied.result()) {
-                case ChangeOutcome.Accepted() -> applied.index();
-                case ChangeOutcome.Conflict(var message) ->
-                    throw new StoreException.ConflictException(message);
-              };
-            });
+        .handle((applied, failure) -> {
+          if (failure != null) {
+            failures.increment();
+            throw new CompletionException(failure);
+          }
+          var end = node.nanoTime();
+          commits.addNanos(end - began);
+          slow.add(began, end);
+          return switch ((ChangeOutcome) applied.result()) {
+            case ChangeOutcome.Accepted() -> applied.index();
+            case ChangeOutcome.Conflict(var message) ->
+                throw new StoreException.ConflictException(message);
+          };
+        });
   }
 
   @Override

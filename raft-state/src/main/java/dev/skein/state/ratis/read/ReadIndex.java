@@ -28,14 +28,13 @@ public final class ReadIndex {
   /// This member's leadership, once it is ready.
   ///
   /// @param voters the voters of each configuration in force, two during a change; a majority of
-  ///     each must agree
+  ///   each must agree
   public record Leading(long term, String self, List<Set<RaftMember>> voters) {
     boolean isMajority(Set<String> ids) {
       return voters.stream()
-          .allMatch(
-              configuration ->
-                  2 * configuration.stream().filter(voter -> ids.contains(voter.id())).count()
-                      > configuration.size());
+          .allMatch(configuration ->
+              2 * configuration.stream().filter(voter -> ids.contains(voter.id())).count()
+                  > configuration.size());
     }
 
     Set<RaftMember> others() {

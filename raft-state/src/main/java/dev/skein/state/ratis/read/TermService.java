@@ -136,12 +136,11 @@ public final class TermService implements ReadIndex.Peers, AutoCloseable {
     }
     return connection
         .ask()
-        .whenComplete(
-            (_, failure) -> {
-              if (failure != null) {
-                reconnect(member, connection);
-              }
-            });
+        .whenComplete((_, failure) -> {
+          if (failure != null) {
+            reconnect(member, connection);
+          }
+        });
   }
 
   /// Drops a connection that has been silent for long: TCP and gRPC would wait longer and longer

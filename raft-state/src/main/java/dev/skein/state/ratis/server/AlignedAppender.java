@@ -15,8 +15,8 @@ import org.apache.ratis.util.Timestamp;
 
 /// Sends the heartbeats of all idle followers at the same ticks, and sleeps through their answers.
 /// Most of a heartbeat's cost is waking a processor and filling its caches, which the followers
-/// then share. The ticks are [RaftLimits#HEARTBEAT] apart, whatever the election timeout.
-/// A follower that lacks anything gets Ratis' usual treatment.
+/// then share. The ticks are [RaftLimits#HEARTBEAT] apart, whatever the election timeout. A
+/// follower that lacks anything gets Ratis' usual treatment.
 final class AlignedAppender extends GrpcLogAppender {
   private static final Timestamp FIRST_TICK = Timestamp.currentTime();
   private static final long MILLISECOND = TimeUnit.MILLISECONDS.toNanos(1);

@@ -33,11 +33,11 @@ import org.slf4j.LoggerFactory;
 
 /// Replaces a leader that is gone at once, and is patient with one that is busy.
 ///
-/// Silence does not tell the two apart, but the silent member's kernel does ([TcpProbe]). A
-/// member is gone if its port does not accept, or if it has been silent for the whole election
-/// timeout. A follower whose leader is gone forgets the leader, which lets it grant pre-votes. The
-/// followers then stand for election in turns, so that they do not split the vote. A leader steps
-/// down if the members that are gone leave it no majority.
+/// Silence does not tell the two apart, but the silent member's kernel does ([TcpProbe]). A member
+/// is gone if its port does not accept, or if it has been silent for the whole election timeout. A
+/// follower whose leader is gone forgets the leader, which lets it grant pre-votes. The followers
+/// then stand for election in turns, so that they do not split the vote. A leader steps down if the
+/// members that are gone leave it no majority.
 ///
 /// The election itself is Ratis' usual one. A member that is wrong about the leader loses the
 /// pre-vote to those that still hear the leader, and the term stays. Thread-safe.

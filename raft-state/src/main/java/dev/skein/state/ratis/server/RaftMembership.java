@@ -167,13 +167,12 @@ public final class RaftMembership {
             within.toMillis());
     long term = division.getInfo().getCurrentTerm();
     return outcome("the hand-over failed", submit(() -> server.transferLeadershipAsync(request)))
-        .exceptionally(
-            failure -> {
-              if (root(failure) instanceof UnavailableException failed) {
-                throw notTakenOver(failed, term);
-              }
-              throw new CompletionException(root(failure));
-            });
+        .exceptionally(failure -> {
+          if (root(failure) instanceof UnavailableException failed) {
+            throw notTakenOver(failed, term);
+          }
+          throw new CompletionException(root(failure));
+        });
   }
 
   /// A successor on a busy machine may miss the election's timeout, so that another member wins.
@@ -224,18 +223,17 @@ public final class RaftMembership {
 
   private CompletableFuture<Void> outcome(
       String otherwise, CompletableFuture<RaftClientReply> reply) {
-    return reply.handle(
-        (answer, failure) -> {
-          Throwable cause = failure != null ? root(failure) : answer.getException();
-          if (cause instanceof NotLeaderException) {
-            throw notLeader.get();
-          }
-          if (cause != null || !answer.isSuccess()) {
-            throw new UnavailableException(
-                otherwise + ": " + (cause == null ? "no reason given" : cause.getMessage()), cause);
-          }
-          return null;
-        });
+    return reply.handle((answer, failure) -> {
+      Throwable cause = failure != null ? root(failure) : answer.getException();
+      if (cause instanceof NotLeaderException) {
+        throw notLeader.get();
+      }
+      if (cause != null || !answer.isSuccess()) {
+        throw new UnavailableException(
+            otherwise + ": " + (cause == null ? "no reason given" : cause.getMessage()), cause);
+      }
+      return null;
+    });
   }
 
   private static Throwable root(Throwable failure) {

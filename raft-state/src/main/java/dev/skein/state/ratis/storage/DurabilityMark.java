@@ -82,10 +82,9 @@ public final class DurabilityMark implements AutoCloseable {
   }
 
   void ballot(StoredVote ballot) {
-    change(
-        now ->
-            new Values(
-                now.entry, now.configuration, now.ballot.isBefore(ballot) ? ballot : now.ballot));
+    change(now ->
+        new Values(
+            now.entry, now.configuration, now.ballot.isBefore(ballot) ? ballot : now.ballot));
   }
 
   /// Writes in the background: callers must not wait for the disk, which may hang.

@@ -17,12 +17,12 @@ public final class OfflineRaftState {
   private OfflineRaftState() {}
 
   /// Recovers from a lost quorum: makes the stopped member of this directory the only one, with all
-  /// its data. Changes without a quorum become permanent. A damaged log ends before the damage,
-  /// and the rest goes to [RemovedLogData]. The other members must never come back: wipe them and
-  /// add them again under new ids.
+  /// its data. Changes without a quorum become permanent. A damaged log ends before the damage, and
+  /// the rest goes to [RemovedLogData]. The other members must never come back: wipe them and add
+  /// them again under new ids.
   ///
   /// @throws RaftStorageException if the directory is in use or another member's, or has nothing
-  ///     usable left; it is unchanged then
+  ///   usable left; it is unchanged then
   public static void forceNewCluster(Path directory, RaftMember self, Keyring keyring)
       throws IOException {
     ForceNewCluster.rewrite(directory, self, new Sealer(keyring, new SecureRandom()));

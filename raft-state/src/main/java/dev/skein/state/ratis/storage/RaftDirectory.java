@@ -98,12 +98,11 @@ public record RaftDirectory(
     }
     List<RaftMember> bootstrap = new ArrayList<>();
     try {
-      values.forEach(
-          (name, value) -> {
-            if (name.startsWith(MEMBER_PREFIX)) {
-              bootstrap.add(RaftMember.parse(name.substring(MEMBER_PREFIX.length()), value));
-            }
-          });
+      values.forEach((name, value) -> {
+        if (name.startsWith(MEMBER_PREFIX)) {
+          bootstrap.add(RaftMember.parse(name.substring(MEMBER_PREFIX.length()), value));
+        }
+      });
     } catch (IllegalArgumentException e) {
       throw new RaftStorageException(file, "is damaged: " + e.getMessage(), e);
     }

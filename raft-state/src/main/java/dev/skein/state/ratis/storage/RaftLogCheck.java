@@ -26,8 +26,8 @@ import org.slf4j.LoggerFactory;
 /// Reads a stopped member's log before Ratis does, and refuses one that lost entries.
 ///
 /// Ratis itself accepts a closed segment that lost its end, drops everything after a partial
-/// record, and starts with a gap after the snapshot. This check allows only two losses:
-/// an [UnfinishedWrite] at the end of the open segment, and uncommitted entries that Ratis was
+/// record, and starts with a gap after the snapshot. This check allows only two losses: an
+/// [UnfinishedWrite] at the end of the open segment, and uncommitted entries that Ratis was
 /// removing from the last segment.
 ///
 /// It only plans its repairs while it reads, and makes them after every check has passed. A refused
@@ -207,11 +207,10 @@ public final class RaftLogCheck {
       planRemoval(segment);
       return;
     }
-    repairs.add(
-        removed -> {
-          removed.truncate(segment.file, position, true);
-          Files.move(segment.file, segment.file.resolveSibling("log_inprogress_" + segment.start));
-        });
+    repairs.add(removed -> {
+      removed.truncate(segment.file, position, true);
+      Files.move(segment.file, segment.file.resolveSibling("log_inprogress_" + segment.start));
+    });
   }
 
   /// The configuration file is written when its entry is applied, so the log must reach that entry,
@@ -377,17 +376,16 @@ public final class RaftLogCheck {
               + (later.isEmpty() ? "" : "; intact entries follow, up to entry " + lastIntact),
           null);
     }
-    repairs.add(
-        removed -> {
-          LOG.warn("{}: entry {} was being written when the machine stopped", segment.file, index);
-          if (!later.isEmpty()) {
-            LOG.warn(
-                "{} intact entries after it are removed from the log too. If this is the only"
-                    + " manager, check that your last changes are in effect",
-                later.size());
-          }
-          removed.truncate(segment.file, position, !later.isEmpty());
-        });
+    repairs.add(removed -> {
+      LOG.warn("{}: entry {} was being written when the machine stopped", segment.file, index);
+      if (!later.isEmpty()) {
+        LOG.warn(
+            "{} intact entries after it are removed from the log too. If this is the only"
+                + " manager, check that your last changes are in effect",
+            later.size());
+      }
+      removed.truncate(segment.file, position, !later.isEmpty());
+    });
   }
 
   /// Whether a bad entry must count as synced, so that no unfinished write explains it. Without a

@@ -72,9 +72,8 @@ public final class SnapshotFiles extends SimpleStateMachineStorage {
       return files
           .map(file -> SNAPSHOT_REGEX.matcher(String.valueOf(file.getFileName())))
           .filter(Matcher::matches)
-          .map(
-              name ->
-                  TermIndex.valueOf(Long.parseLong(name.group(1)), Long.parseLong(name.group(2))))
+          .map(name ->
+              TermIndex.valueOf(Long.parseLong(name.group(1)), Long.parseLong(name.group(2))))
           .max(Comparator.comparingLong(TermIndex::getIndex))
           .orElse(TermIndex.INITIAL_VALUE);
     }

@@ -33,12 +33,11 @@ public final class RaftAcceptor implements AutoCloseable {
     return server
         .bossEventLoopGroup(accepting)
         .workerEventLoopGroup(serving)
-        .channelFactory(
-            () -> {
-              var listener = listeners.newChannel();
-              listener.pipeline().addLast(new AcceptHandler());
-              return listener;
-            });
+        .channelFactory(() -> {
+          var listener = listeners.newChannel();
+          listener.pipeline().addLast(new AcceptHandler());
+          return listener;
+        });
   }
 
   /// Ends the threads; the server must have been stopped.
@@ -88,12 +87,11 @@ public final class RaftAcceptor implements AutoCloseable {
       var tls = context.pipeline().get(SslHandler.class);
       var _ =
           tls.handshakeFuture()
-              .addListener(
-                  handshake -> {
-                    if (handshake.isSuccess()) {
-                      guard.handshakeSucceeded(tls.engine().getSession(), context.executor());
-                    }
-                  });
+              .addListener(handshake -> {
+                if (handshake.isSuccess()) {
+                  guard.handshakeSucceeded(tls.engine().getSession(), context.executor());
+                }
+              });
       context.pipeline().remove(this);
       context.fireChannelRead(bytes);
     }

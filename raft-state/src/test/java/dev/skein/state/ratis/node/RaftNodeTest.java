@@ -166,13 +166,12 @@ final class RaftNodeTest {
       Member sole = new Member(cluster.config(self, List.of(self)), cluster.keyring);
       cluster.members.put(self.id(), sole);
       Thread starter = Thread.currentThread();
-      listening.setFilter(
-          line -> {
-            if (Thread.currentThread() == starter && line.getMessage().contains("listening on")) {
-              TestCluster.await("the leader's first entry", () -> sole.node.appliedIndex() >= 0);
-            }
-            return false;
-          });
+      listening.setFilter(line -> {
+        if (Thread.currentThread() == starter && line.getMessage().contains("listening on")) {
+          TestCluster.await("the leader's first entry", () -> sole.node.appliedIndex() >= 0);
+        }
+        return false;
+      });
       listening.setLevel(Level.INFO);
       sole.node.start();
       assertThat(sole.node.appliedIndex()).as("the election came first").isNotNegative();
@@ -201,10 +200,8 @@ final class RaftNodeTest {
             assertThat(leader.node.isLeader()).isTrue();
             long idle = now.getRoleElapsedTimeMs() - idleSince;
             return now.getLeaderInfo().getFollowerInfoList().stream()
-                .allMatch(
-                    follower ->
-                        idle - follower.getLastRpcElapsedTimeMs()
-                            > cluster.electionTimeout.toMillis());
+                .allMatch(follower ->
+                    idle - follower.getLastRpcElapsedTimeMs() > cluster.electionTimeout.toMillis());
           });
 
       assertThat(cluster.members.values()).allMatch(member -> member.node.term() == term);
@@ -343,10 +340,9 @@ final class RaftNodeTest {
 
   private boolean hasSegmentFromZero(Member member) {
     try (Stream<Path> files = Files.walk(root.resolve(member.id.id()))) {
-      return files.anyMatch(
-          file ->
-              file.getFileName().toString().startsWith("log_0-")
-                  || file.getFileName().toString().equals("log_inprogress_0"));
+      return files.anyMatch(file ->
+          file.getFileName().toString().startsWith("log_0-")
+              || file.getFileName().toString().equals("log_inprogress_0"));
     } catch (IOException | UncheckedIOException changing) {
       return true;
     }
@@ -359,12 +355,11 @@ final class RaftNodeTest {
       AtomicBoolean loading = new AtomicBoolean(true);
       Thread load =
           Thread.ofVirtual()
-              .start(
-                  () -> {
-                    for (int i = 1; loading.get(); i++) {
-                      cluster.put("load", Integer.toString(i));
-                    }
-                  });
+              .start(() -> {
+                for (int i = 1; loading.get(); i++) {
+                  cluster.put("load", Integer.toString(i));
+                }
+              });
       try {
         for (String id : List.of("m2", "m3")) {
           Member joined = cluster.joiner(id);
@@ -591,10 +586,9 @@ final class RaftNodeTest {
   void aRunningDirectoryIsNotForced() throws Exception {
     try (TestCluster cluster = TestCluster.of(1, root)) {
       Member only = cluster.awaitLeader();
-      assertThatThrownBy(
-              () ->
-                  OfflineRaftState.forceNewCluster(
-                      cluster.directory(only.id.id()), only.id, cluster.keyring))
+      assertThatThrownBy(() ->
+              OfflineRaftState.forceNewCluster(
+                  cluster.directory(only.id.id()), only.id, cluster.keyring))
           .isInstanceOf(RaftStorageException.class)
           .hasMessageContaining("in use");
     }

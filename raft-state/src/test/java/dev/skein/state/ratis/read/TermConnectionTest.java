@@ -97,11 +97,10 @@ final class TermConnectionTest {
     var term = new AtomicLong();
     var unary = TermService.TERM.toBuilder().setType(MethodDescriptor.MethodType.UNARY).build();
     ServerCallHandler<StringValue, Int64Value> older =
-        ServerCalls.asyncUnaryCall(
-            (_, answer) -> {
-              answer.onNext(Int64Value.of(term.incrementAndGet()));
-              answer.onCompleted();
-            });
+        ServerCalls.asyncUnaryCall((_, answer) -> {
+          answer.onNext(Int64Value.of(term.incrementAndGet()));
+          answer.onCompleted();
+        });
     try (var connection = connect(unary, older)) {
       TestCluster.await("a third answer", () -> ask(connection) >= 3);
     }

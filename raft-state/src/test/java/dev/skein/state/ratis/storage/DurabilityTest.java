@@ -93,13 +93,12 @@ final class DurabilityTest {
     // The mark's thread is a virtual one, too, and finds no processor.
     for (int i = 0; i < Runtime.getRuntime().availableProcessors(); i++) {
       CountDownLatch begun = new CountDownLatch(1);
-      Thread.startVirtualThread(
-          () -> {
-            begun.countDown();
-            while (busy.get()) {
-              Thread.onSpinWait();
-            }
-          });
+      Thread.startVirtualThread(() -> {
+        begun.countDown();
+        while (busy.get()) {
+          Thread.onSpinWait();
+        }
+      });
       begun.await();
     }
     try {

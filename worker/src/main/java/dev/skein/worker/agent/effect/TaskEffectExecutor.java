@@ -127,18 +127,17 @@ public final class TaskEffectExecutor {
 
   /// Does one thing for a task.
   public void run(WorkerTask task, TaskEffect effect) {
-    blocking.execute(
-        () -> {
-          switch (effect) {
-            case PREPARE -> ifWanted(task, this::fetch);
-            case START ->
-                inTurn(starts, task, () -> ifWanted(task, this::start), TaskEvent.StartFailed::new);
-            case TAKE_OVER -> takeOver(task);
-            case PROBE -> probe(task);
-            case STOP -> stop(task);
-            case REMOVE -> inTurn(removals, task, () -> remove(task), TaskEvent.RemoveFailed::new);
-          }
-        });
+    blocking.execute(() -> {
+      switch (effect) {
+        case PREPARE -> ifWanted(task, this::fetch);
+        case START ->
+            inTurn(starts, task, () -> ifWanted(task, this::start), TaskEvent.StartFailed::new);
+        case TAKE_OVER -> takeOver(task);
+        case PROBE -> probe(task);
+        case STOP -> stop(task);
+        case REMOVE -> inTurn(removals, task, () -> remove(task), TaskEvent.RemoveFailed::new);
+      }
+    });
   }
 
   private void inTurn(
@@ -196,13 +195,12 @@ public final class TaskEffectExecutor {
   /// Brings the task's image here, which keeps no other task waiting, then prepares the task.
   private void fetch(WorkerTask task) {
     var fetch =
-        new FutureTask<>(
-            () ->
-                runtime(task)
-                    .fetch(
-                        task.id(),
-                        TaskImages.of(task.spec()),
-                        progress -> events.accept(task.id(), new TaskEvent.Preparing(progress))));
+        new FutureTask<>(() ->
+            runtime(task)
+                .fetch(
+                    task.id(),
+                    TaskImages.of(task.spec()),
+                    progress -> events.accept(task.id(), new TaskEvent.Preparing(progress))));
     var _ = fetches.put(task.id(), fetch);
     // It may have been withdrawn before this fetch was known.
     stopUnwantedFetch(task.id());
@@ -349,16 +347,14 @@ public final class TaskEffectExecutor {
       var _ =
           runtime
               .stop(task.id(), null, task.stopGrace())
-              .whenComplete(
-                  (exit, failure) -> {
-                    ended.complete(null);
-                    if (failure == null) {
-                      ended(task.id(), exit);
-                    } else {
-                      events.accept(
-                          task.id(), new TaskEvent.StopFailed(reason(unwrapped(failure))));
-                    }
-                  });
+              .whenComplete((exit, failure) -> {
+                ended.complete(null);
+                if (failure == null) {
+                  ended(task.id(), exit);
+                } else {
+                  events.accept(task.id(), new TaskEvent.StopFailed(reason(unwrapped(failure))));
+                }
+              });
     } catch (RuntimeRejection e) {
       ended.complete(null);
       events.accept(task.id(), new TaskEvent.StopFailed(reason(e)));

@@ -6,8 +6,8 @@ import dev.skein.worker.agent.task.WorkerTask;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/// Builds a task's environment: the cluster's variables, then the user's own variables,
-/// which win. Pure.
+/// Builds a task's environment: the cluster's variables, then the user's own variables, which win.
+/// Pure.
 final class TaskEnvironment {
 
   private TaskEnvironment() {}

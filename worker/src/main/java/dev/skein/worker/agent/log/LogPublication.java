@@ -190,12 +190,11 @@ final class LogPublication {
     @Override
     public void beforeStart(ClientCallStreamObserver<PublishLogsMessage> stream) {
       out = stream;
-      stream.setOnReadyHandler(
-          () -> {
-            synchronized (ready) {
-              ready.notifyAll();
-            }
-          });
+      stream.setOnReadyHandler(() -> {
+        synchronized (ready) {
+          ready.notifyAll();
+        }
+      });
     }
 
     @Override

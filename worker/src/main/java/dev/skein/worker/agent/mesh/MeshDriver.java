@@ -78,9 +78,8 @@ public final class MeshDriver implements Consumer<List<MeshService>> {
             .map(port -> port.getPublishedPort())
             .collect(Collectors.toUnmodifiableSet());
     var pending =
-        latest.updateAndGet(
-            skipped ->
-                new Pending(services, skipped == null ? new CompletableFuture<>() : skipped.done));
+        latest.updateAndGet(skipped ->
+            new Pending(services, skipped == null ? new CompletableFuture<>() : skipped.done));
     settled = Objects.requireNonNull(pending).done;
     schedule();
   }

@@ -27,7 +27,7 @@ record MeshTableConverter(EndpointTable table, Set<String> unreachable) {
   ///
   /// @param advertised this node's address
   /// @return its ports, and the draining endpoints that they lack because they have no port or no
-  ///     address: no mesh has a connection to them
+  ///   address: no mesh has a connection to them
   static MeshTableConverter of(MeshService service, InetAddress advertised) {
     var unreachable = new HashSet<String>();
     service.getEndpointsList().stream()

@@ -23,10 +23,10 @@ import org.jspecify.annotations.Nullable;
 /// @param desired the latest state that the managers wanted; only moves forward
 /// @param operation the current operation
 /// @param held whether the node may hold files, ports or processes for the task that must be
-///     removed
+///   removed
 /// @param drained whether the task may be signalled: no mesh has a connection to it
 /// @param due when to act without a further event: the end of the wait for the mesh, or the next
-///     try of a failed operation
+///   try of a failed operation
 /// @param gone whether the managers no longer have the task
 /// @param health the health check's state; null while the task is not watched
 public record WorkerTask(

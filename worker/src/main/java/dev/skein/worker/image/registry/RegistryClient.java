@@ -233,8 +233,8 @@ public final class RegistryClient implements ImageSource, AutoCloseable {
   /// @param due in pauses since the first attempt
   private record Retry(RegistryHostClient host, int attempt, Duration due) {}
 
-  /// Asks the hosts in turn, and then again those that may recover, each when its pause is over.
-  /// If all fail, a refusal tells more than a host that is away.
+  /// Asks the hosts in turn, and then again those that may recover, each when its pause is over. If
+  /// all fail, a refusal tells more than a host that is away.
   private <T> T ask(List<RegistryHostClient> able, Question<T> question) throws IOException {
     var waiting = new ArrayList<Retry>();
     able.forEach(host -> waiting.add(new Retry(host, 1, Duration.ZERO)));

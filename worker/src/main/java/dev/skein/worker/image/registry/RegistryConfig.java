@@ -44,13 +44,12 @@ public record RegistryConfig(Path dockerConfig, Map<String, String> environment)
     return new RegistryClient(
         image,
         hosts(image).stream()
-            .map(
-                host ->
-                    new RegistryHostClient(
-                        host,
-                        image,
-                        new OutboundProxies(environment),
-                        () -> candidates(host, image, logins)))
+            .map(host ->
+                new RegistryHostClient(
+                    host,
+                    image,
+                    new OutboundProxies(environment),
+                    () -> candidates(host, image, logins)))
             .toList(),
         patience);
   }

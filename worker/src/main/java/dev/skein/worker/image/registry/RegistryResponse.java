@@ -198,8 +198,8 @@ record RegistryResponse(URI from, Cancellable request, ClassicHttpResponse respo
     var _ = complaint();
   }
 
-  /// Drops the connection unless the body was read to its end. The library's own `close` would
-  /// read all the rest, which may be gigabytes.
+  /// Drops the connection unless the body was read to its end. The library's own `close` would read
+  /// all the rest, which may be gigabytes.
   @Override
   public void close() {
     request.cancel();

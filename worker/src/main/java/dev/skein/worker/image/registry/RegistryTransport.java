@@ -76,9 +76,8 @@ final class RegistryTransport implements AutoCloseable {
                 ConnectionConfig.custom().setConnectTimeout(CONNECT_LIMIT).build())
             .setDefaultTlsConfig(TlsConfig.custom().setHandshakeTimeout(SILENCE_LIMIT).build())
             // The TLS context is made when needed, so that plain HTTP loads no authorities.
-            .setTlsSocketStrategy(
-                (socket, name, port, settings, context) ->
-                    tls(host).upgrade(socket, name, port, settings, context));
+            .setTlsSocketStrategy((socket, name, port, settings, context) ->
+                tls(host).upgrade(socket, name, port, settings, context));
     client =
         HttpClients.custom()
             .setConnectionManager(connections.build())

@@ -42,10 +42,8 @@ record TagPage(RegistryHostClient host, List<String> tags, @Nullable URI next) {
           return List.of();
         } else if (json.get("tags") instanceof JsonArray tags) {
           return tags.asList().stream()
-              .filter(
-                  tag ->
-                      tag instanceof JsonPrimitive name
-                          && TAG.matcher(name.getAsString()).matches())
+              .filter(tag ->
+                  tag instanceof JsonPrimitive name && TAG.matcher(name.getAsString()).matches())
               .map(JsonElement::getAsString)
               .toList();
         }

@@ -53,6 +53,7 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
 
   /// A user waits for the lookup of a digest, and can do without it.
   private static final Duration RESOLVE_LIMIT = Duration.ofSeconds(15);
+
   /// The part of that time that a request may pause for a registry that is overloaded.
   private static final Duration PATIENCE = Duration.ofSeconds(10);
 
@@ -236,14 +237,13 @@ public final class ImageService extends ImagesGrpc.ImagesImplBase {
     var lines = new ArrayBlockingQueue<String>(LINES_MAX);
     var waiter = new ImageStore.Waiter(request::getAuth, line -> lines.offer(line));
     var pull =
-        begin(
-            () -> {
-              try {
-                return store.current(name, waiter);
-              } finally {
-                lines.put("");
-              }
-            });
+        begin(() -> {
+          try {
+            return store.current(name, waiter);
+          } finally {
+            lines.put("");
+          }
+        });
     try {
       for (var line = lines.take(); !line.isEmpty(); line = lines.take()) {
         sink.send(progress(line));

@@ -35,6 +35,7 @@ public final class ImageInventory {
   /// Under disk pressure an image stays this long, so that it can be used after its pull. This and
   /// the margin are kubelet's.
   private static final Duration AGE_MIN = Duration.ofMinutes(2);
+
   private static final int MARGIN_PERCENT = 5;
 
   private final ImageRecords records;
@@ -115,9 +116,8 @@ public final class ImageInventory {
         && config.get("Labels") instanceof JsonObject labels) {
       labels
           .asMap()
-          .forEach(
-              (key, value) ->
-                  info.putLabels(key, value.isJsonPrimitive() ? value.getAsString() : ""));
+          .forEach((key, value) ->
+              info.putLabels(key, value.isJsonPrimitive() ? value.getAsString() : ""));
     }
     return info.build();
   }
@@ -189,8 +189,8 @@ public final class ImageInventory {
     return removed.build();
   }
 
-  /// Removes unneeded images, the oldest pull first, until the disk is well below a mark. An
-  /// image that can't be pulled again is removed only for lack of bytes, not of inodes.
+  /// Removes unneeded images, the oldest pull first, until the disk is well below a mark. An image
+  /// that can't be pulled again is removed only for lack of bytes, not of inodes.
   public void relieve(int percent, Instant now) throws IOException {
     var disk = records.layersDirectory();
     var lacksBytes = DiskSpace.of(disk).bytes().percent() > percent;

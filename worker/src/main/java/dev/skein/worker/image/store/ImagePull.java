@@ -32,8 +32,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// One pull of an image: layers come in side by side and are unpacked one on the other. Layers that
-/// other images have brought are not loaded again, and packed ones are kept only if the
-/// source has the only copy.
+/// other images have brought are not loaded again, and packed ones are kept only if the source has
+/// the only copy.
 ///
 /// @param containerd under a lease of the pull's own
 /// @param id of that lease
@@ -136,11 +136,10 @@ record ImagePull(
       for (var i = first; i < packed.size(); i++) {
         var layer = i;
         loading.add(
-            threads.submit(
-                () -> {
-                  download(packed.get(layer), downloads, count -> meter.loaded(layer, count));
-                  return layer;
-                }));
+            threads.submit(() -> {
+              download(packed.get(layer), downloads, count -> meter.loaded(layer, count));
+              return layer;
+            }));
       }
       try {
         for (var i = first; i < packed.size(); i++) {

@@ -59,8 +59,8 @@ public final class ImageRecords {
     }
   }
 
-  /// Records a pulled image. Its tag moves to it, unless the name has a digest: anybody can
-  /// write any tag beside a digest.
+  /// Records a pulled image. Its tag moves to it, unless the name has a digest: anybody can write
+  /// any tag beside a digest.
   void store(ImageName name, Descriptor target) throws ContainerdException {
     put(name.withDigest(target.getDigest()).canonical(), target);
     if (name.digest().isEmpty()) {
@@ -191,10 +191,9 @@ public final class ImageRecords {
     }
     return times.entrySet().stream()
         .sorted(Map.Entry.comparingByValue())
-        .map(
-            each ->
-                new Stored(
-                    each.getKey(), names.getOrDefault(each.getKey(), List.of()), each.getValue()))
+        .map(each ->
+            new Stored(
+                each.getKey(), names.getOrDefault(each.getKey(), List.of()), each.getValue()))
         .toList();
   }
 

@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The images of this node. Callers wait until their image is here; callers of the same
-/// image share one pull. Thread-safe.
+/// The images of this node. Callers wait until their image is here; callers of the same image share
+/// one pull. Thread-safe.
 public final class ImageStore {
 
   private static final Logger LOG = LoggerFactory.getLogger(ImageStore.class);
@@ -218,16 +218,15 @@ public final class ImageStore {
   /// Sets the tag if the registry confirms it. A registry that is silent does not hold up the task.
   private void tagWithoutDelay(ImageName name, Supplier<List<RegistryAuth>> logins) {
     var lookup =
-        Thread.startVirtualThread(
-            () -> {
-              try {
-                if (isPinnedToItsTag(name, false, logins)) {
-                  records.tag(name);
-                }
-              } catch (ContainerdException e) {
-                LOG.info("{} is stored without its tag: {}", name, e.getMessage());
-              }
-            });
+        Thread.startVirtualThread(() -> {
+          try {
+            if (isPinnedToItsTag(name, false, logins)) {
+              records.tag(name);
+            }
+          } catch (ContainerdException e) {
+            LOG.info("{} is stored without its tag: {}", name, e.getMessage());
+          }
+        });
     try {
       var _ = lookup.join(TAG_PATIENCE);
     } catch (InterruptedException e) {

@@ -78,11 +78,10 @@ final class ContainerExec implements ExecProcess.Piped {
         OciSpec.joined(engine.spec(run.getTarget()), config.getCmdList(), mark(run.getId()));
     var env = process.getAsJsonArray("env");
     ExecProcess.environment(config.getTty(), config.getEnvList())
-        .forEach(
-            (name, value) -> {
-              env.asList().removeIf(old -> old.getAsString().startsWith(name + "="));
-              env.add(name + "=" + value);
-            });
+        .forEach((name, value) -> {
+          env.asList().removeIf(old -> old.getAsString().startsWith(name + "="));
+          env.add(name + "=" + value);
+        });
     process.addProperty("terminal", config.getTty());
     setSize(process, config.getConsoleSizeList());
     if (!config.getWorkingDir().isEmpty()) {

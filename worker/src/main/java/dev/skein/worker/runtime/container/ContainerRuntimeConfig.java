@@ -7,8 +7,7 @@ import java.util.List;
 /// How one daemon runs containers.
 ///
 /// @param directory where the runtime keeps what belongs to its tasks, absolute; made when the
-///     first
-///     one comes
+///   first one comes
 /// @param volumes where the node's volumes are, absolute
 /// @param daemonId separates the daemons of one machine: each has its own namespace in containerd
 /// @param logs how much of the tasks' output is kept

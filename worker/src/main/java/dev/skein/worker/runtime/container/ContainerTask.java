@@ -147,12 +147,11 @@ final class ContainerTask extends StartedTask {
     relays.forEach(relay -> relay.watch(services));
     Thread.ofVirtual()
         .name("container-" + id())
-        .start(
-            () -> {
-              while (!services.closed().get() && !ended(damage)) {
-                Wait.pauseUninterruptibly(RETRY);
-              }
-            });
+        .start(() -> {
+          while (!services.closed().get() && !ended(damage)) {
+            Wait.pauseUninterruptibly(RETRY);
+          }
+        });
   }
 
   /// Waits only briefly, because a source may lie on a server that hangs.

@@ -23,8 +23,8 @@ import java.util.List;
 import java.util.Map;
 
 /// The writable roots of system containers. A kept root is a volume whose `_data` is the upper
-/// directory of the container's overlayfs. The container can't put a link there. Any other
-/// root is set aside when its task ends. Thread-safe; calls block.
+/// directory of the container's overlayfs. The container can't put a link there. Any other root is
+/// set aside when its task ends. Thread-safe; calls block.
 record SystemContainerRoots(
     ContainerdContainers engine,
     VolumeStore volumes,

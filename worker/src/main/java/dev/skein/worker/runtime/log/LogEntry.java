@@ -9,10 +9,10 @@ import java.time.Instant;
 ///
 /// @param stream the line's stream
 /// @param at when the line was complete on disk, as exactly as the daemon saw it: see
-///     [LogStreamFile]
+///   [LogStreamFile]
 /// @param bytes the line without the newline
 /// @param partial whether the reader's next entry continues the line, because it is longer than
-///     [#PART_BYTES_MAX]
+///   [#PART_BYTES_MAX]
 /// @param end the offset in the stream at which a later reader continues after this entry
 public record LogEntry(LogStream stream, Instant at, ByteString bytes, boolean partial, long end) {
 

@@ -12,8 +12,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /// Reads a task's output byte for byte as it is written, for attached clients. The log keeps what
-/// this has not read yet, up to [#HELD_BYTES_MAX]. It goes on reading after the task was
-/// removed. Confined to one thread at a time.
+/// this has not read yet, up to [#HELD_BYTES_MAX]. It goes on reading after the task was removed.
+/// Confined to one thread at a time.
 
 public final class RawLogReader implements Closeable {
   private static final long HELD_BYTES_MAX = 1L << 30;

@@ -109,10 +109,9 @@ public final class HostCapabilities {
   static Optional<Path> init() {
     return Stream.of(
             "/usr/bin", "/usr/local/bin", "/sbin", "/usr/libexec/docker", "/usr/libexec/podman")
-        .flatMap(
-            directory ->
-                Stream.of("docker-init", "tini-static", "catatonit")
-                    .map(name -> Path.of(directory, name)))
+        .flatMap(directory ->
+            Stream.of("docker-init", "tini-static", "catatonit")
+                .map(name -> Path.of(directory, name)))
         .filter(Files::isExecutable)
         .findFirst();
   }

@@ -16,11 +16,10 @@ public final class InitProgram {
   static Bind bind() throws RuntimeRejection {
     var program =
         HostCapabilities.init()
-            .orElseThrow(
-                () ->
-                    new RuntimeRejection(
-                        "init needs docker-init, tini-static or catatonit on this node: install the"
-                            + " package tini"));
+            .orElseThrow(() ->
+                new RuntimeRejection(
+                    "init needs docker-init, tini-static or catatonit on this node: install the"
+                        + " package tini"));
     return new Bind(program, TARGET, true);
   }
 

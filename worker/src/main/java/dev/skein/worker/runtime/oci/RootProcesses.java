@@ -38,10 +38,9 @@ final class RootProcesses {
     return Stream.ofNullable(new File("/proc").list())
         .flatMap(Arrays::stream)
         .filter(pid -> ProcFs.table(pid + "/comm").equals(List.of(name)))
-        .filter(
-            pid ->
-                ProcFs.table(pid + "/status")
-                    .containsAll(List.of("Uid:\t0\t0\t0\t0", "NSpid:\t" + pid)))
+        .filter(pid ->
+            ProcFs.table(pid + "/status")
+                .containsAll(List.of("Uid:\t0\t0\t0\t0", "NSpid:\t" + pid)))
         .flatMap(pid -> ProcFs.stat(Long.parseLong(pid)).stream())
         .map(ProcessStat::id)
         .toList();

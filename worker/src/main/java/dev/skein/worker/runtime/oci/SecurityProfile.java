@@ -182,17 +182,16 @@ public final class SecurityProfile {
   public static List<String> cutLimits(ContainerSpec container) {
     return container.getUlimitsList().stream()
         .filter(limit -> unsigned(limit.getHard()).compareTo(most(limit)) > 0)
-        .map(
-            limit ->
-                "ulimit %s=%d:%d was cut to %s, the most that this node allows. Ask for less, or %s."
-                    .formatted(
-                        limit.getName(),
-                        limit.getSoft(),
-                        limit.getHard(),
-                        most(limit),
-                        HostCapabilities.RAISES_LIMITS
-                            ? "raise the sysctl fs.nr_open"
-                            : "raise the hard limit of the daemon and of containerd"))
+        .map(limit ->
+            "ulimit %s=%d:%d was cut to %s, the most that this node allows. Ask for less, or %s."
+                .formatted(
+                    limit.getName(),
+                    limit.getSoft(),
+                    limit.getHard(),
+                    most(limit),
+                    HostCapabilities.RAISES_LIMITS
+                        ? "raise the sysctl fs.nr_open"
+                        : "raise the hard limit of the daemon and of containerd"))
         .toList();
   }
 
@@ -211,12 +210,11 @@ public final class SecurityProfile {
     try (var files = Files.find(path, Integer.MAX_VALUE, (_, file) -> file.isOther())) {
       var found =
           files
-              .map(
-                  file ->
-                      device.toBuilder()
-                          .setPathOnHost(file.toString())
-                          .setPathInContainer(inside.resolve(path.relativize(file)).toString())
-                          .build())
+              .map(file ->
+                  device.toBuilder()
+                      .setPathOnHost(file.toString())
+                      .setPathInContainer(inside.resolve(path.relativize(file)).toString())
+                      .build())
               .toList();
       return found.isEmpty() ? List.of(device) : found;
     }

@@ -164,11 +164,10 @@ public final class TaskMounts {
     var byTarget = new LinkedHashMap<Path, MountSpec>();
     wanted.forEach(mount -> byTarget.putLast(Path.of(mount.getTarget()).normalize(), mount));
     var mounts = spec.getAsJsonArray("mounts").asList();
-    mounts.removeIf(
-        fixed -> {
-          var target = Path.of(fixed.getAsJsonObject().get("destination").getAsString());
-          return byTarget.keySet().stream().anyMatch(target::startsWith);
-        });
+    mounts.removeIf(fixed -> {
+      var target = Path.of(fixed.getAsJsonObject().get("destination").getAsString());
+      return byTarget.keySet().stream().anyMatch(target::startsWith);
+    });
     var unordered = new ArrayList<MountOrder.Mount>();
     for (var entry : byTarget.entrySet()) {
       unordered.add(new MountOrder.Mount(entry.getKey(), source(entry.getValue(), staged)));

@@ -45,11 +45,10 @@ record LaunchTools(Path shell, Path setsid, Path env, @Nullable Path setpriv) {
 
   private static Path require(String name, String packageName) throws IOException {
     return find(name)
-        .orElseThrow(
-            () ->
-                new IOException(
-                    "the process runtime needs %s, which is in none of %s: install the package %s"
-                        .formatted(name, DIRECTORIES, packageName)));
+        .orElseThrow(() ->
+            new IOException(
+                "the process runtime needs %s, which is in none of %s: install the package %s"
+                    .formatted(name, DIRECTORIES, packageName)));
   }
 
   /// The first line that a short command prints, or empty.

@@ -45,12 +45,11 @@ final class PendingStarts {
     }
     Wait.upTo(LIMIT)
         .uninterruptibly()
-        .until(
-            () -> {
-              supervisors
-                  .entrySet()
-                  .removeIf(each -> !each.getValue().isSilent() || !ProcFs.alive(each.getKey()));
-              return supervisors.isEmpty();
-            });
+        .until(() -> {
+          supervisors
+              .entrySet()
+              .removeIf(each -> !each.getValue().isSilent() || !ProcFs.alive(each.getKey()));
+          return supervisors.isEmpty();
+        });
   }
 }

@@ -8,7 +8,7 @@ import java.util.List;
 ///
 /// @param directory where the runtime keeps its tasks, absolute; one runtime at a time may use it
 /// @param daemonId separates the daemons of one machine: 1 to 64 letters, digits, `_`, `.` or `-`,
-///     and the same for every runtime on this directory
+///   and the same for every runtime on this directory
 /// @param logs limits the tasks' kept output
 /// @param cgroups whether to use cgroups where they are available
 /// @param programs absolute directories where tasks find programs, after the system's own

@@ -45,14 +45,13 @@ final class ConsoleSession implements ExecProcess {
 
   @Override
   public List<Output> outputs() {
-    return List.of(
-        () -> {
-          var bytes = output.read();
-          if (bytes == null) {
-            ended.countDown();
-          }
-          return bytes;
-        });
+    return List.of(() -> {
+      var bytes = output.read();
+      if (bytes == null) {
+        ended.countDown();
+      }
+      return bytes;
+    });
   }
 
   /// Writes on a thread of its own: an interrupt would close a connection that others share.

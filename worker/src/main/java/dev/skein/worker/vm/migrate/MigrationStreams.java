@@ -41,15 +41,14 @@ final class MigrationStreams implements AutoCloseable {
   /// Passes bytes both ways until both ends have finished, or one fails. QEMU then reports it.
   static void relay(TransferStream link, SocketChannel qemu) {
     var sender =
-        start(
-            () -> {
-              try {
-                link.send(Channels.newInputStream(qemu), 0);
-                link.end("");
-              } catch (IOException e) {
-                link.close();
-              }
-            });
+        start(() -> {
+          try {
+            link.send(Channels.newInputStream(qemu), 0);
+            link.end("");
+          } catch (IOException e) {
+            link.close();
+          }
+        });
     try (link;
         qemu) {
       link.receive(Channels.newOutputStream(qemu));

@@ -201,12 +201,11 @@ public final class QemuMigrator implements VmMigrator, MigrationTracker, AutoClo
     placed.retainAll(jobIds);
     stateFiles
         .all()
-        .forEach(
-            (id, note) -> {
-              if (note.custody().isUnordered(jobIds)) {
-                MigrationStreams.start(() -> learnOrLog(id, Event.UNORDERED, note.jobId()));
-              }
-            });
+        .forEach((id, note) -> {
+          if (note.custody().isUnordered(jobIds)) {
+            MigrationStreams.start(() -> learnOrLog(id, Event.UNORDERED, note.jobId()));
+          }
+        });
   }
 
   @Override

@@ -152,9 +152,8 @@ public record VolumeFreezer(
     return path.isEmpty()
         ? containers.volumes().users(name)
         : containers.access().all().stream()
-            .filter(
-                run ->
-                    NodePaths.writesTo(Objects.requireNonNull(run.spec().container()).spec(), path))
+            .filter(run ->
+                NodePaths.writesTo(Objects.requireNonNull(run.spec().container()).spec(), path))
             .map(RunningTask::id)
             .toList();
   }

@@ -13,12 +13,12 @@ import java.nio.file.Path;
 import java.util.function.Consumer;
 
 /// Writes volumes to a repository and reads them from it. A failure ends the job, with its message.
-/// Thread-safe; calls block. After an interrupt they throw as soon as their programs have ended
-/// and no task is frozen.
+/// Thread-safe; calls block. After an interrupt they throw as soon as their programs have ended and
+/// no task is frozen.
 public interface BackupEngine {
   /// Backs up the job's volumes. With the consistency `stop` it is called twice: in COPYING while
-  /// the tasks run, and in FINISHING when the volumes are sealed. If that call reports
-  /// `copied`, a third one makes the upload.
+  /// the tasks run, and in FINISHING when the volumes are sealed. If that call reports `copied`, a
+  /// third one makes the upload.
   ///
   /// @param volumes the directory that has `NAME/_data/` for each volume
   /// @return a report with only the results: `bytes`, `snapshots`, `restic_id` and `warning`

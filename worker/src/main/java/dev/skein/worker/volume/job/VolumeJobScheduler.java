@@ -195,16 +195,12 @@ public final class VolumeJobScheduler {
         .filter(other -> other.working)
         .map(other -> other.order.getJob())
         .filter(JobStep::isDecided)
-        .filter(
-            other ->
-                !StandbySettings.isStandby(other)
-                    || other.getId().equals(job.getBaseId())
-                    || (StandbySteps.repeats(job)
-                        && job.getTargetNodeId().equals(unordered.nodeId)))
-        .filter(
-            other ->
-                !JobStep.isDecided(job)
-                    || Times.compare(other.getCreatedAt(), job.getCreatedAt()) < 0)
+        .filter(other ->
+            !StandbySettings.isStandby(other)
+                || other.getId().equals(job.getBaseId())
+                || (StandbySteps.repeats(job) && job.getTargetNodeId().equals(unordered.nodeId)))
+        .filter(other ->
+            !JobStep.isDecided(job) || Times.compare(other.getCreatedAt(), job.getCreatedAt()) < 0)
         .anyMatch(other -> !Collections.disjoint(other.getVolumesList(), job.getVolumesList()));
   }
 }

@@ -115,11 +115,8 @@ public final class NodeLeases implements StandbyLeases, AutoCloseable {
 
   /// Waits until the long leases of [#prepareStop] are in force, or can't be had.
   public void awaitLongLeases() {
-    await(
-        () ->
-            grantor.mayStop()
-                && holder.unextended().isEmpty()
-                && singletons.unextended().isEmpty());
+    await(() ->
+        grantor.mayStop() && holder.unextended().isEmpty() && singletons.unextended().isEmpty());
     for (var taskId : singletons.unextended()) {
       LOG.warn(
           "the leader has not granted a long lease to task {}: it is frozen unless a daemon is back"

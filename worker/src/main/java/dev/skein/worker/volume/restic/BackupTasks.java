@@ -78,10 +78,9 @@ record BackupTasks(ContainerRuntime containers, VmRuntime vms, VolumeJob job, In
       }
     }
     return advice.entrySet().stream()
-        .map(
-            each ->
-                "the backup does not cover the anonymous volume at %s: %s"
-                    .formatted(each.getKey(), each.getValue()))
+        .map(each ->
+            "the backup does not cover the anonymous volume at %s: %s"
+                .formatted(each.getKey(), each.getValue()))
         .toList();
   }
 

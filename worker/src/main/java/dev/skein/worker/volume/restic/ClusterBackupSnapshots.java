@@ -73,15 +73,14 @@ public final class ClusterBackupSnapshots implements AutoCloseable {
   public List<State> states() throws IOException, InterruptedException {
     try {
       return tagged(STATE)
-          .map(
-              entry ->
-                  new State(
-                      entry.id(),
-                      value(entry, "swarm"),
-                      value(entry, "repository"),
-                      value(entry, "kind"),
-                      Instant.parse(value(entry, "created")),
-                      values(entry, "uses").toList()))
+          .map(entry ->
+              new State(
+                  entry.id(),
+                  value(entry, "swarm"),
+                  value(entry, "repository"),
+                  value(entry, "kind"),
+                  Instant.parse(value(entry, "created")),
+                  values(entry, "uses").toList()))
           .toList();
     } catch (DateTimeParseException e) {
       throw new IOException("a snapshot with the tag " + STATE + " is not Skein's: retag it", e);

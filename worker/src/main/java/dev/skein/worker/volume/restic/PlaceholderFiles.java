@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.Objects;
 
 /// Makes an empty sparse file for each file of a snapshot, with its size and mtime. With that
-/// snapshot as the parent, restic takes the contents from the repository and does not read them.
-/// A file that gets no placeholder is copied.
+/// snapshot as the parent, restic takes the contents from the repository and does not read them. A
+/// file that gets no placeholder is copied.
 final class PlaceholderFiles {
   /// The free space is checked after so many entries.
   private static final int BATCH = 1000;

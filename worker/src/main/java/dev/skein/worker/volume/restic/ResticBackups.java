@@ -335,12 +335,11 @@ public final class ResticBackups implements BackupEngine {
       restic.open(repository, false);
       // restic refuses to read a part of no data.
       var isEmpty = restic.text(List.of("list", "index", "--no-lock")).isBlank();
-      unlocked(
-          () ->
-              restic.text(
-                  isEmpty
-                      ? List.of("check", "--no-lock")
-                      : List.of("check", "--no-lock", "--read-data-subset=1G")));
+      unlocked(() ->
+          restic.text(
+              isEmpty
+                  ? List.of("check", "--no-lock")
+                  : List.of("check", "--no-lock", "--read-data-subset=1G")));
     }
   }
 

@@ -40,6 +40,7 @@ import java.util.stream.Collectors;
 record ResticSnapshots(List<Entry> all) {
   static final String BACKUP = "skein";
   static final String DRAFT = "skein-draft";
+
   /// Only backups with this tag are subject to the retention.
   static final String SCHEDULED = "scheduled";
 
@@ -153,10 +154,9 @@ record ResticSnapshots(List<Entry> all) {
             .collect(Collectors.toSet());
     return all.stream()
         .filter(entry -> !parents.contains("draft=%.8s".formatted(entry.id)))
-        .filter(
-            entry ->
-                (entry.tags.contains(DRAFT) && !entry.instant().isAfter(until))
-                    || voided.contains(entry.tag("run")))
+        .filter(entry ->
+            (entry.tags.contains(DRAFT) && !entry.instant().isAfter(until))
+                || voided.contains(entry.tag("run")))
         .map(Entry::id)
         .toList();
   }

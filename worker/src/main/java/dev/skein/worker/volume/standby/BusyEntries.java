@@ -110,12 +110,11 @@ final class BusyEntries {
         contents.read(entry, file, old != null && old.getId() == entry.getId());
       } else if (Listing.type(entry) == PathHandle.Type.DIRECTORY) {
         listed.add(path);
-        file.list(
-            child -> {
-              if (depth > 1 || VolumeStaging.PARTS.contains(child)) {
-                visit(file, child, path + Listing.SEPARATOR + child, contents, watch);
-              }
-            });
+        file.list(child -> {
+          if (depth > 1 || VolumeStaging.PARTS.contains(child)) {
+            visit(file, child, path + Listing.SEPARATOR + child, contents, watch);
+          }
+        });
       }
     }
   }

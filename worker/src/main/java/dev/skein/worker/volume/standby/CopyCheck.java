@@ -114,16 +114,15 @@ final class CopyCheck {
   /// Only regular files have a bare id as their name.
   private NavigableSet<Long> nextIds(PathHandle stored) throws IOException {
     var ids = new TreeSet<Long>(Long::compareUnsigned);
-    stored.list(
-        name -> {
-          var id = name.contains("-") ? null : Long.valueOf(Long.parseUnsignedLong(name, 16));
-          if (id != null
-              && Long.compareUnsigned(id, state.getId()) >= 0
-              && ids.add(id)
-              && ids.size() > IDS_AT_ONCE) {
-            ids.pollLast();
-          }
-        });
+    stored.list(name -> {
+      var id = name.contains("-") ? null : Long.valueOf(Long.parseUnsignedLong(name, 16));
+      if (id != null
+          && Long.compareUnsigned(id, state.getId()) >= 0
+          && ids.add(id)
+          && ids.size() > IDS_AT_ONCE) {
+        ids.pollLast();
+      }
+    });
     return ids;
   }
 

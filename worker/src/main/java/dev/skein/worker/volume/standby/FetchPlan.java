@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /// How a target fetches one round.
 ///
 /// @param isForMove whether the copy is about to become the volume, and so may use the disk's
-///     reserve
+///   reserve
 /// @param checkFor how long a scheduled check may read the copy in this round
 /// @param bases null if a first round downloads everything
 /// @param clock times the checks

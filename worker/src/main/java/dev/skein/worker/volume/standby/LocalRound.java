@@ -68,21 +68,20 @@ public record LocalRound(Path volumes, List<String> names, Path into, InstantSou
     var up = Pipe.open();
     try (var thread = Executors.newSingleThreadExecutor()) {
       var fetch =
-          thread.submit(
-              () -> {
-                try (var in = Channels.newInputStream(down.source());
-                    var out = Channels.newOutputStream(up.sink())) {
-                  copy.fetch(
-                      names,
-                      FetchPlan.plain(clock),
-                      in,
-                      out,
-                      bytes ->
-                          progress.accept(
-                              shown.setBytesDone(bytes < SHOWN_BYTES_MIN ? 0 : bytes).build()));
-                }
-                return copy;
-              });
+          thread.submit(() -> {
+            try (var in = Channels.newInputStream(down.source());
+                var out = Channels.newOutputStream(up.sink())) {
+              copy.fetch(
+                  names,
+                  FetchPlan.plain(clock),
+                  in,
+                  out,
+                  bytes ->
+                      progress.accept(
+                          shown.setBytesDone(bytes < SHOWN_BYTES_MIN ? 0 : bytes).build()));
+            }
+            return copy;
+          });
       IOException failure = null;
       try (var in = Channels.newInputStream(up.source());
           var out = Channels.newOutputStream(down.sink())) {

@@ -189,13 +189,12 @@ final class RoundReceiver {
   private static void eachRegular(List<Path> parts, FileVisitor visitor) throws IOException {
     for (var part : parts) {
       try (var directory = PathHandle.openRaw(part)) {
-        directory.list(
-            name -> {
-              var status = FileStatus.find(directory, name);
-              if (status != null && status.type() == PathHandle.Type.REGULAR) {
-                visitor.visit(part.resolve(name), Long.parseUnsignedLong(name, 16), status);
-              }
-            });
+        directory.list(name -> {
+          var status = FileStatus.find(directory, name);
+          if (status != null && status.type() == PathHandle.Type.REGULAR) {
+            visitor.visit(part.resolve(name), Long.parseUnsignedLong(name, 16), status);
+          }
+        });
       }
     }
   }

@@ -293,12 +293,11 @@ final class VolumeScanner {
       throws IOException {
     var names = new TreeSet<String>();
     try {
-      directory.list(
-          name -> {
-            if (name.compareTo(after) > 0 && names.add(name) && names.size() > NAMES_AT_ONCE) {
-              names.pollLast();
-            }
-          });
+      directory.list(name -> {
+        if (name.compareTo(after) > 0 && names.add(name) && names.size() > NAMES_AT_ONCE) {
+          names.pollLast();
+        }
+      });
     } catch (NoSuchFileException _) {
       // A task has deleted or replaced the directory.
     } catch (IOException e) {

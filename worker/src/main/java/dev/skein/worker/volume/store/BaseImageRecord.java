@@ -13,8 +13,8 @@ import java.lang.foreign.ValueLayout;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
-/// The image on which a VM's disk or a system container's root lies. The record travels with
-/// the files: a VM has it in a file, and a root in an attribute that no container can change.
+/// The image on which a VM's disk or a system container's root lies. The record travels with the
+/// files: a VM has it in a file, and a root in an attribute that no container can change.
 ///
 /// @param image the image's full name, with its digest
 /// @param files the digest of the image's files, which other labels or names don't change

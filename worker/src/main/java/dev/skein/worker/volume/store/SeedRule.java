@@ -159,22 +159,19 @@ final class SeedRule {
   private void spreadConflicts() {
     var conflicts = new HashSet<String>();
     var mixed = new HashSet<String>();
-    actions.forEach(
-        (path, action) -> {
-          if (action == SEED_ACTION_CONFLICT) {
-            conflicts.add(path);
-            if (!tracked.contains(path) && isWithin(path, client.getCheckoutsList())) {
-              mixed.add(parent(path));
-            }
-          }
-        });
-    actions.replaceAll(
-        (path, action) ->
-            (action == SEED_ACTION_ADD || action == SEED_ACTION_REPLACE)
-                    && (isWithin(path, conflicts)
-                        || (!tracked.contains(path) && isWithin(path, mixed)))
-                ? SEED_ACTION_CONFLICT
-                : action);
+    actions.forEach((path, action) -> {
+      if (action == SEED_ACTION_CONFLICT) {
+        conflicts.add(path);
+        if (!tracked.contains(path) && isWithin(path, client.getCheckoutsList())) {
+          mixed.add(parent(path));
+        }
+      }
+    });
+    actions.replaceAll((path, action) ->
+        (action == SEED_ACTION_ADD || action == SEED_ACTION_REPLACE)
+                && (isWithin(path, conflicts) || (!tracked.contains(path) && isWithin(path, mixed)))
+            ? SEED_ACTION_CONFLICT
+            : action);
   }
 
   /// The required paths at which the volume has nothing, or only an empty directory.

@@ -159,12 +159,11 @@ record SeedUpdate(VolumeStore store, Volume volume, SeedTree tree, SeedRecord re
   /// it.
   private void finish(String id, SeedManifest manifest, Map<String, SeedAction> actions)
       throws IOException {
-    actions.forEach(
-        (path, action) -> {
-          if (action == SEED_ACTION_REMOVE) {
-            record.contents.remove(path);
-          }
-        });
+    actions.forEach((path, action) -> {
+      if (action == SEED_ACTION_REMOVE) {
+        record.contents.remove(path);
+      }
+    });
     manifest
         .getContentsMap()
         .forEach((path, content) -> record.contents.put(path, Set.of(content)));

@@ -120,10 +120,8 @@ public final class StandbyDirectories {
 
   private static boolean hasVolumes(Path copies, VolumeJob job) {
     return job.getVolumesList().stream()
-        .allMatch(
-            name ->
-                Files.isDirectory(
-                    copies.resolve(name).resolve("_data"), LinkOption.NOFOLLOW_LINKS));
+        .allMatch(name ->
+            Files.isDirectory(copies.resolve(name).resolve("_data"), LinkOption.NOFOLLOW_LINKS));
   }
 
   private Path below(Path root, String area, String standbyId) throws IOException {

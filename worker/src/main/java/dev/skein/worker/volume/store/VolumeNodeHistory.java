@@ -26,8 +26,8 @@ public final class VolumeNodeHistory {
   /// Records the present node, and returns the former nodes' ids, the latest first. A full disk or
   /// a damaged record does not keep the node from starting.
   ///
-  /// @param mark a file outside the volumes that says that the record was written. If the record
-  ///     is missing later, so is the volumes' disk, and the store makes no empty volumes.
+  /// @param mark a file outside the volumes that says that the record was written. If the record is
+  ///   missing later, so is the volumes' disk, and the store makes no empty volumes.
   public static List<String> succeed(VolumeStore volumes, String nodeId, Path mark) {
     List<String> former = List.of();
     try {

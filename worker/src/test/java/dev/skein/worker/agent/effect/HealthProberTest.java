@@ -74,18 +74,17 @@ final class HealthProberTest {
   /// Answers every connection so and keeps it open.
   private void answering(String answer) {
     Thread.ofVirtual()
-        .start(
-            () -> {
-              try {
-                while (true) {
-                  var socket = server.accept();
-                  accepted.add(socket);
-                  socket.getOutputStream().write(answer.getBytes(StandardCharsets.US_ASCII));
-                }
-              } catch (IOException closed) {
-                // The test is over.
-              }
-            });
+        .start(() -> {
+          try {
+            while (true) {
+              var socket = server.accept();
+              accepted.add(socket);
+              socket.getOutputStream().write(answer.getBytes(StandardCharsets.US_ASCII));
+            }
+          } catch (IOException closed) {
+            // The test is over.
+          }
+        });
   }
 
   private TaskEvent.Probed probe(String... test) throws InterruptedException {
@@ -218,19 +217,17 @@ final class HealthProberTest {
       own.bind(new InetSocketAddress(loopback, 0));
       var host = new CompletableFuture<String>();
       Thread.ofVirtual()
-          .start(
-              () -> {
-                try (var socket = own.accept();
-                    var lines =
-                        new BufferedReader(
-                            new InputStreamReader(
-                                socket.getInputStream(), StandardCharsets.UTF_8))) {
-                  lines.readLine();
-                  host.complete(lines.readLine());
-                } catch (IOException e) {
-                  host.completeExceptionally(e);
-                }
-              });
+          .start(() -> {
+            try (var socket = own.accept();
+                var lines =
+                    new BufferedReader(
+                        new InputStreamReader(socket.getInputStream(), StandardCharsets.UTF_8))) {
+              lines.readLine();
+              host.complete(lines.readLine());
+            } catch (IOException e) {
+              host.completeExceptionally(e);
+            }
+          });
       new SocketProbe(Namespace.HOST, System::nanoTime)
           .http(
               (InetSocketAddress) own.getLocalSocketAddress(),

@@ -77,13 +77,12 @@ final class MeshTableConverterTest {
     for (var order : List.of(List.of(old, successor), List.of(successor, old))) {
       assertThat(convert(order).table().ports())
           .singleElement()
-          .satisfies(
-              published -> {
-                assertThat(published.serviceId()).isEqualTo("new");
-                assertThat(published.endpoints())
-                    .extracting(Endpoint::taskId)
-                    .containsExactlyInAnyOrder("t1", "t2");
-              });
+          .satisfies(published -> {
+            assertThat(published.serviceId()).isEqualTo("new");
+            assertThat(published.endpoints())
+                .extracting(Endpoint::taskId)
+                .containsExactlyInAnyOrder("t1", "t2");
+          });
     }
   }
 

@@ -168,32 +168,29 @@ public final class TaskStateMachineTest {
             .map(String::strip)
             .toList();
     var seen = new ArrayList<String>();
-    states.forEach(
-        (name, from) ->
-            events(from)
-                .forEach(
-                    (eventName, event) -> {
-                      var step = TaskStateMachine.on(from, event, NOW);
-                      var line =
-                          "%s %s -> %s%s"
-                              .formatted(
-                                  name,
-                                  eventName,
-                                  brief(step.task().state()),
-                                  step.effects().isEmpty()
-                                      ? ""
-                                      : " "
-                                          + String.join(
-                                              " ",
-                                              step.effects().stream().map(Enum::name).toList()));
-                      var changesNothing =
-                          step.task().state() == from.state()
-                              && step.effects().isEmpty()
-                              && !expected.contains(line);
-                      if (!changesNothing) {
-                        seen.add(line);
-                      }
-                    }));
+    states.forEach((name, from) ->
+        events(from)
+            .forEach((eventName, event) -> {
+              var step = TaskStateMachine.on(from, event, NOW);
+              var line =
+                  "%s %s -> %s%s"
+                      .formatted(
+                          name,
+                          eventName,
+                          brief(step.task().state()),
+                          step.effects().isEmpty()
+                              ? ""
+                              : " "
+                                  + String.join(
+                                      " ", step.effects().stream().map(Enum::name).toList()));
+              var changesNothing =
+                  step.task().state() == from.state()
+                      && step.effects().isEmpty()
+                      && !expected.contains(line);
+              if (!changesNothing) {
+                seen.add(line);
+              }
+            }));
     assertThat(seen).containsExactlyInAnyOrderElementsOf(expected);
   }
 

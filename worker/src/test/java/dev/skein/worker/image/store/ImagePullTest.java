@@ -78,11 +78,10 @@ class ImagePullTest {
     var preparations = new ArrayList<Callable<Object>>();
     for (var i = 0; i < 8; i++) {
       var task = ContainerLab.task("many-" + i, image, "cat", "/file");
-      preparations.add(
-          () -> {
-            lab.prepare(task, heard::add);
-            return task;
-          });
+      preparations.add(() -> {
+        lab.prepare(task, heard::add);
+        return task;
+      });
     }
     try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
       for (var done : threads.invokeAll(preparations)) {
@@ -130,14 +129,13 @@ class ImagePullTest {
   private static Thread waitFor(String image, List<String> failures) throws Exception {
     var thread =
         Thread.ofPlatform()
-            .start(
-                () -> {
-                  try {
-                    lab.runtime().fetch("waiting", List.of(image), progress -> {});
-                  } catch (IOException e) {
-                    failures.add(e.getMessage());
-                  }
-                });
+            .start(() -> {
+              try {
+                lab.runtime().fetch("waiting", List.of(image), progress -> {});
+              } catch (IOException e) {
+                failures.add(e.getMessage());
+              }
+            });
     ContainerLab.await(() -> thread.getState() == Thread.State.WAITING);
     return thread;
   }

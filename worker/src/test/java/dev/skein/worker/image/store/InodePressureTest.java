@@ -53,12 +53,11 @@ final class InodePressureTest {
   }
 
   private static void restartAround(ContainerLab lab, String... command) throws Exception {
-    lab.withoutRuntime(
-        () -> {
-          lab.containerd.server().kill();
-          Programs.output(command);
-          lab.containerd.server().start();
-        });
+    lab.withoutRuntime(() -> {
+      lab.containerd.server().kill();
+      Programs.output(command);
+      lab.containerd.server().start();
+    });
   }
 
   private static void collect(ContainerLab lab, Path disk) throws Exception {

@@ -159,11 +159,10 @@ class ContainerMountsTest {
     var layer = Path.of(options.split("upperdir=", 2)[1].split(",", 2)[0]);
     assertThat(layer.resolve("file")).exists();
     lab.runtime().remove("mounted");
-    ContainerLab.await(
-        () -> {
-          lab.collectGarbage();
-          return !Files.exists(layer);
-        });
+    ContainerLab.await(() -> {
+      lab.collectGarbage();
+      return !Files.exists(layer);
+    });
     assertThatThrownBy(() -> lab.output(lab.image, imageMount(site, "/x", "none", true), "true"))
         .hasMessage("image " + site + " has no subpath none");
   }
@@ -227,12 +226,9 @@ class ContainerMountsTest {
         .singleElement()
         .asString()
         .contains("ramfs", "noexec");
-    assertThatThrownBy(
-            () ->
-                lab.output(
-                    image,
-                    volume("far", "/data", driver("nonsense", ":/x", "addr=localhost")),
-                    "true"))
+    assertThatThrownBy(() ->
+            lab.output(
+                image, volume("far", "/data", driver("nonsense", ":/x", "addr=localhost")), "true"))
         .hasMessageContaining("cannot mount :/x (nonsense)");
   }
 
@@ -369,11 +365,10 @@ class ContainerMountsTest {
   @Test
   void aContainerThatEndsWithItsNodeDoesNotBlameContainerd() throws Exception {
     var process = ProcessHandle.of(lab.shell("crashed", "sleep 1000").pid()).orElseThrow();
-    lab.withoutRuntime(
-        () -> {
-          process.parent().orElseThrow().destroyForcibly();
-          ContainerLab.await(() -> !process.isAlive());
-        });
+    lab.withoutRuntime(() -> {
+      process.parent().orElseThrow().destroyForcibly();
+      ContainerLab.await(() -> !process.isAlive());
+    });
 
     var adopted = Objects.requireNonNull(lab.runtime().adopt().get("crashed"));
 

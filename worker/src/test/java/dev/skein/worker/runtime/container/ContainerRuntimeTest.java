@@ -280,11 +280,10 @@ class ContainerRuntimeTest {
     lab.shell("ends", "while [ ! -e /go ]; do sleep 0.01; done; exit 22");
     lab.prepare(ContainerLab.task("never-started", lab.image, "sleep", "1"), progress -> {});
     lab.awaitLine("runs", "before");
-    lab.withoutRuntime(
-        () -> {
-          Files.createFile(lab.root("ends").resolve("go"));
-          ContainerLab.await(() -> !lab.runs("ends"));
-        });
+    lab.withoutRuntime(() -> {
+      Files.createFile(lab.root("ends").resolve("go"));
+      ContainerLab.await(() -> !lab.runs("ends"));
+    });
 
     var adopted = lab.runtime().adopt();
     assertThat(adopted).containsKeys("runs", "ends").doesNotContainKey("never-started");

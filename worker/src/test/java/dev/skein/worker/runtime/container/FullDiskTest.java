@@ -144,14 +144,13 @@ class FullDiskTest {
       assertThat(lab.runtime().warnings().get(id)).isEmpty();
     }
 
-    lab.withoutRuntime(
-        () -> {
-          var filler = fill();
-          for (var id : ids) {
-            flood(id);
-          }
-          Files.delete(filler);
-        });
+    lab.withoutRuntime(() -> {
+      var filler = fill();
+      for (var id : ids) {
+        flood(id);
+      }
+      Files.delete(filler);
+    });
 
     var adopted = lab.runtime().adopt();
     for (var id : ids) {

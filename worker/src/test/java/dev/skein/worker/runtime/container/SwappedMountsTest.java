@@ -85,17 +85,15 @@ class SwappedMountsTest {
     try (var _ = new LinkSwapper(path, target)) {
       // The control: a plain path does lead outside.
       ContainerLab.await(() -> Files.isSameFile(path, target));
-      ContainerLab.await(
-          () -> {
-            try {
-              step.run();
-              return started.incrementAndGet() == STARTS;
-            } catch (IOException | RuntimeRejection e) {
-              assertThat(e)
-                  .hasMessageFindingMatch("has no subpath|leads out of|replaced|no such file");
-              return false;
-            }
-          });
+      ContainerLab.await(() -> {
+        try {
+          step.run();
+          return started.incrementAndGet() == STARTS;
+        } catch (IOException | RuntimeRejection e) {
+          assertThat(e).hasMessageFindingMatch("has no subpath|leads out of|replaced|no such file");
+          return false;
+        }
+      });
     }
   }
 

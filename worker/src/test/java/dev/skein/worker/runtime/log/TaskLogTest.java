@@ -160,9 +160,8 @@ class TaskLogTest {
       var match = new FutureTask<>(reader::next);
       Thread.ofVirtual().start(match);
       write(taskLog, 1, LogStream.STDOUT, "noise\n".repeat(200_000));
-      await(
-          () ->
-              options.filter().examined() >= 1_200_000 && taskLog.diskBytes() <= SMALL.maxBytes());
+      await(() ->
+          options.filter().examined() >= 1_200_000 && taskLog.diskBytes() <= SMALL.maxBytes());
       write(taskLog, 2, LogStream.STDOUT, "a needle\n");
       assertThat(match.get().line()).isEqualTo("a needle");
     }
@@ -241,15 +240,14 @@ class TaskLogTest {
   void aLineThatComesWhileTheTimeIsTakenIsNotDatedBeforeItWasWritten() throws Exception {
     var stream = new LogStreamFile(log.resolve("stdout"), times.resolve("stdout"), SMALL);
     write(LogStream.STDOUT, "first\n");
-    stream.observe(
-        () -> {
-          try {
-            write(LogStream.STDOUT, "second\n");
-          } catch (IOException e) {
-            throw new UncheckedIOException(e);
-          }
-          return START.plusSeconds(1);
-        });
+    stream.observe(() -> {
+      try {
+        write(LogStream.STDOUT, "second\n");
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
+      }
+      return START.plusSeconds(1);
+    });
     stream.observe(() -> START.plusSeconds(2));
     assertThat(read(keeper.ended(log, times), LogOptions.ALL))
         .extracting(entry -> Duration.between(START, entry.at()).toSeconds())
@@ -341,16 +339,15 @@ class TaskLogTest {
     write(LogStream.STDOUT, "first\n");
     var seen = new ConcurrentLinkedQueue<String>();
     var reading =
-        CompletableFuture.runAsync(
-            () -> {
-              try (var reader = taskLog.read(FOLLOW)) {
-                for (var entry = reader.next(); entry != null; entry = reader.next()) {
-                  seen.add(entry.line());
-                }
-              } catch (IOException | InterruptedException e) {
-                throw new AssertionError(e);
-              }
-            });
+        CompletableFuture.runAsync(() -> {
+          try (var reader = taskLog.read(FOLLOW)) {
+            for (var entry = reader.next(); entry != null; entry = reader.next()) {
+              seen.add(entry.line());
+            }
+          } catch (IOException | InterruptedException e) {
+            throw new AssertionError(e);
+          }
+        });
     await(() -> seen.size() == 1);
     write(LogStream.STDERR, "second\nthi");
     await(() -> seen.size() == 2);
@@ -367,14 +364,13 @@ class TaskLogTest {
     var taskLog = keeper.follow(log, times, NO_OPTIONS);
     var reader = taskLog.read(FOLLOW);
     var last =
-        CompletableFuture.supplyAsync(
-            () -> {
-              try {
-                return String.valueOf(reader.next());
-              } catch (IOException | InterruptedException e) {
-                throw new AssertionError(e);
-              }
-            });
+        CompletableFuture.supplyAsync(() -> {
+          try {
+            return String.valueOf(reader.next());
+          } catch (IOException | InterruptedException e) {
+            throw new AssertionError(e);
+          }
+        });
     reader.close();
     assertThat(last.get(LIMIT.toSeconds(), TimeUnit.SECONDS)).isEqualTo("null");
   }

@@ -78,11 +78,10 @@ class AgentDeathTest {
         .isNotEmpty();
 
     agent.destroyForcibly().waitFor();
-    RuntimeLab.await(
-        () -> {
-          ContainmentDetector.sweep();
-          return RuntimeLab.cgroups(daemonId).isEmpty();
-        });
+    RuntimeLab.await(() -> {
+      ContainmentDetector.sweep();
+      return RuntimeLab.cgroups(daemonId).isEmpty();
+    });
   }
 
   @Test

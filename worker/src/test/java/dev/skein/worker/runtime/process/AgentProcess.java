@@ -51,8 +51,8 @@ final class AgentProcess {
     return start(List.of(), classPath, directory, daemonId, cgroups, scripts);
   }
 
-  /// Starts one as nobody, who may read neither the build's directories nor its repository: it
-  /// runs from copies in `classes`.
+  /// Starts one as nobody, who may read neither the build's directories nor its repository: it runs
+  /// from copies in `classes`.
   static Process startAsNobody(Path classes, Path directory, String daemonId, String... scripts)
       throws Exception {
     var classPath = new ArrayList<String>();

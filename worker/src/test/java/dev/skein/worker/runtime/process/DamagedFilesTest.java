@@ -212,12 +212,11 @@ class DamagedFilesTest {
           Duration.ofNanos(System.nanoTime() - before).toMillis());
       // One is wanted again while the others are still being removed.
       assertThat(RuntimeLab.exitOf(lab.shell("t1999", "exit 3")).code()).isEqualTo(3);
-      RuntimeLab.await(
-          () -> {
-            try (var left = Files.list(lab.directory.resolve("tasks"))) {
-              return left.count() == 2;
-            }
-          });
+      RuntimeLab.await(() -> {
+        try (var left = Files.list(lab.directory.resolve("tasks"))) {
+          return left.count() == 2;
+        }
+      });
     }
   }
 }

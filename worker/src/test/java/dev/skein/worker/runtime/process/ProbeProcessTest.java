@@ -122,14 +122,13 @@ class ProbeProcessTest {
               .formatted(pids);
       var before = lab.runtime();
       Thread.ofVirtual()
-          .start(
-              () -> {
-                try {
-                  before.exec("task", List.of("sh", "-c", script), Duration.ofMinutes(10));
-                } catch (Exception e) {
-                  throw new AssertionError(e);
-                }
-              });
+          .start(() -> {
+            try {
+              before.exec("task", List.of("sh", "-c", script), Duration.ofMinutes(10));
+            } catch (Exception e) {
+              throw new AssertionError(e);
+            }
+          });
       RuntimeLab.await(() -> alive(pids).size() == 2);
 
       assertThat(lab.reopen().adopt()).containsOnlyKeys("task");

@@ -82,10 +82,9 @@ class RejectionTest {
     assertRejected(task("true").withEnv(Map.of("SECRET", "a\0b")), "SECRET", "NUL");
     assertRejected(task("true").withEnv(Map.of("A=B", "")), "\"A=B\"");
     assertRejected(task("true", "x".repeat(ProcessSpecCheck.MAX_STRING_BYTES + 1)), "the limit is");
-    assertThatThrownBy(
-            () ->
-                new ProcessSpecCheck(List.of(), StandardCharsets.US_ASCII)
-                    .check(task("true", "é"), Map.of("PATH", "/bin"), lab.directory))
+    assertThatThrownBy(() ->
+            new ProcessSpecCheck(List.of(), StandardCharsets.US_ASCII)
+                .check(task("true", "é"), Map.of("PATH", "/bin"), lab.directory))
         .hasMessageContaining("LC_ALL=C.UTF-8");
   }
 

@@ -65,24 +65,21 @@ class GuestAccessTest {
   /// Answers each sync after some leftovers, and each command with the next of the answers.
   private Queue<String> agent(String... first) {
     var answers = new ConcurrentLinkedQueue<>(List.of(first));
-    Thread.startVirtualThread(
-        () -> {
-          while (qemu.isOpen()) {
-            try (var peer = qemu.accept();
-                var in = new BufferedReader(Channels.newReader(peer, ISO_8859_1))) {
-              for (var line = in.readLine(); line != null; line = in.readLine()) {
-                var request = JsonParser.parseString(line.replace("\377", "")).getAsJsonObject();
-                var id = request.getAsJsonObject("arguments").get("id");
-                var old = "\377{\"return\": 0}\n{\"return\": {\"pid\": 1}}\n{\"ret";
-                send(
-                    peer,
-                    (id == null ? answers.poll() : old + "\377{\"return\": " + id + "}") + "\n");
-              }
-            } catch (IOException closed) {
-              // The next connection follows.
-            }
+    Thread.startVirtualThread(() -> {
+      while (qemu.isOpen()) {
+        try (var peer = qemu.accept();
+            var in = new BufferedReader(Channels.newReader(peer, ISO_8859_1))) {
+          for (var line = in.readLine(); line != null; line = in.readLine()) {
+            var request = JsonParser.parseString(line.replace("\377", "")).getAsJsonObject();
+            var id = request.getAsJsonObject("arguments").get("id");
+            var old = "\377{\"return\": 0}\n{\"return\": {\"pid\": 1}}\n{\"ret";
+            send(peer, (id == null ? answers.poll() : old + "\377{\"return\": " + id + "}") + "\n");
           }
-        });
+        } catch (IOException closed) {
+          // The next connection follows.
+        }
+      }
+    });
     return answers;
   }
 

@@ -266,11 +266,10 @@ class VolumeJobExecutorTest {
 
   private VolumeReport result(VolumeJob job, VolumeJobPhase phase) throws InterruptedException {
     tell(order(job, phase));
-    return report(
-        each ->
-            each.getJobId().equals(job.getId())
-                && each.getPhase() == phase
-                && (each.getDone() || !each.getError().isEmpty()));
+    return report(each ->
+        each.getJobId().equals(job.getId())
+            && each.getPhase() == phase
+            && (each.getDone() || !each.getError().isEmpty()));
   }
 
   private void waits(String reason) throws InterruptedException {
@@ -436,11 +435,10 @@ class VolumeJobExecutorTest {
 
     store
         .guard()
-        .setReplicas(
-            _ -> {
-              tell(order(job.build(), VOLUME_JOB_PHASE_DONE));
-              return "db.1";
-            });
+        .setReplicas(_ -> {
+          tell(order(job.build(), VOLUME_JOB_PHASE_DONE));
+          return "db.1";
+        });
     store.acquire(DB, "next", "/d");
     assertThat(report(each -> each.getPhase() == VOLUME_JOB_PHASE_DONE).getWarning())
         .isEqualTo("tidied");

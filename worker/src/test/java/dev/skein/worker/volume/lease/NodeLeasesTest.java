@@ -171,12 +171,11 @@ class NodeLeasesTest {
   /// Takes the owner's place, and asks on the next link.
   private LeaseVerdict askGrantor() throws Exception {
     var answer = new CompletableFuture<LeaseVerdict>();
-    ownerPort.serveLeases(
-        (_, _, stream) -> {
-          var link = new LeaseLink(stream);
-          link.ask(1, LeaseTerm.LEASE_TERM_SHORT);
-          answer.complete(link.awaitAnswer().verdict());
-        });
+    ownerPort.serveLeases((_, _, stream) -> {
+      var link = new LeaseLink(stream);
+      link.ask(1, LeaseTerm.LEASE_TERM_SHORT);
+      answer.complete(link.awaitAnswer().verdict());
+    });
     return answer.get();
   }
 

@@ -52,11 +52,10 @@ class OwnerLeaseTest {
   @Test
   void withoutManagersTheStandbyKeepsTheLeaseAndNoLeaderIsAsked() {
     var effects =
-        anHourWith(
-            effect ->
-                effect instanceof AskStandby(var sentAt, _)
-                    ? lease.standbyAnswered(sentAt, LEASE_VERDICT_GRANTED, sentAt)
-                    : List.of());
+        anHourWith(effect ->
+            effect instanceof AskStandby(var sentAt, _)
+                ? lease.standbyAnswered(sentAt, LEASE_VERDICT_GRANTED, sentAt)
+                : List.of());
 
     assertThat(effects).noneMatch(AskLeader.class::isInstance);
   }
@@ -64,11 +63,10 @@ class OwnerLeaseTest {
   @Test
   void whileTheStandbyHangsTheLeaderKeepsTheLease() {
     var effects =
-        anHourWith(
-            effect ->
-                effect instanceof AskLeader(var sentAt, _)
-                    ? lease.leaderAnswered(sentAt, LEASE_VERDICT_GRANTED)
-                    : List.of());
+        anHourWith(effect ->
+            effect instanceof AskLeader(var sentAt, _)
+                ? lease.leaderAnswered(sentAt, LEASE_VERDICT_GRANTED)
+                : List.of());
 
     assertThat(effects).filteredOn(AskStandby.class::isInstance).hasSize(1800);
     assertThat(effects).filteredOn(AskLeader.class::isInstance).hasSize(1800);

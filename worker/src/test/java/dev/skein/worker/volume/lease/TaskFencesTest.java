@@ -160,19 +160,17 @@ class TaskFencesTest {
     assertThat(probe).isNotDone();
 
     try (var backup = runtime.freeze(ID, Duration.ofHours(1))) {
-      await(
-          () -> {
-            leaseFor(HOUR);
-            return !runtime.freezer(ID).isFenced();
-          });
+      await(() -> {
+        leaseFor(HOUR);
+        return !runtime.freezer(ID).isFenced();
+      });
       assertThat(backup.holds()).isTrue();
     }
 
-    await(
-        () -> {
-          leaseFor(HOUR);
-          return !isFrozen();
-        });
+    await(() -> {
+      leaseFor(HOUR);
+      return !isFrozen();
+    });
     assertThat(thawed).contains(ID);
     assertThat(probe.get()).isNotEqualTo(calm);
 

@@ -32,11 +32,10 @@ class VmFenceTest {
       fences.apply(Map.of("vm", 0L));
       await(() -> Files.readAllLines(freezer.state()).contains(freezer.settled()));
 
-      await(
-          () -> {
-            fences.apply(Map.of("vm", ProcFs.uptimeMillis() + 2000));
-            return !freezer.isFenced();
-          });
+      await(() -> {
+        fences.apply(Map.of("vm", ProcFs.uptimeMillis() + 2000));
+        return !freezer.isFenced();
+      });
       assertThat(lab.runtime().vm("vm").state()).isEqualTo("running");
 
       await(freezer::isFenced);

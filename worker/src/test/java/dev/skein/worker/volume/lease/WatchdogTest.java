@@ -75,12 +75,11 @@ class WatchdogTest {
     }
     if (cgroup != null && Files.exists(cgroup)) {
       processes.getLast().waitFor();
-      await(
-          () -> {
-            freezer.unfence();
-            freezer.thaw();
-            return cgroup.toFile().delete();
-          });
+      await(() -> {
+        freezer.unfence();
+        freezer.thaw();
+        return cgroup.toFile().delete();
+      });
     }
   }
 
@@ -102,19 +101,17 @@ class WatchdogTest {
     await(this::isFrozen);
 
     task.destroyForcibly();
-    await(
-        () -> {
-          Files.writeString(freezer.control(), freezer.thawed());
-          return !task.isAlive();
-        });
+    await(() -> {
+      Files.writeString(freezer.control(), freezer.thawed());
+      return !task.isAlive();
+    });
     Files.writeString(freezer.control(), freezer.frozen());
     await(() -> !isFrozen());
 
-    await(
-        () -> {
-          freezer.unfence();
-          return cgroup.toFile().delete();
-        });
+    await(() -> {
+      freezer.unfence();
+      return cgroup.toFile().delete();
+    });
     await(() -> !second.isAlive());
   }
 

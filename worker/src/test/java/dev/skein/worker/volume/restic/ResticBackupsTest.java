@@ -257,18 +257,15 @@ class ResticBackupsTest {
             BackupLab.vms(containers.runtime(), containers.directory),
             job,
             InstantSource.system());
-    assertThatThrownBy(
-            () ->
-                users.whileFrozen(
-                    Duration.ofMillis(100), _ -> containers.runtime().awaitThaw("limit")))
+    assertThatThrownBy(() ->
+            users.whileFrozen(Duration.ofMillis(100), _ -> containers.runtime().awaitThaw("limit")))
         .hasMessageContaining("thawed after the limit of 100ms");
     awaitWrites("limit-b");
 
-    assertThatThrownBy(
-            () ->
-                users.whileFrozen(
-                    Duration.ofMinutes(1),
-                    _ -> containers.runtime().stop("limit", Signal.KILL, Duration.ZERO).join()))
+    assertThatThrownBy(() ->
+            users.whileFrozen(
+                Duration.ofMinutes(1),
+                _ -> containers.runtime().stop("limit", Signal.KILL, Duration.ZERO).join()))
         .isInstanceOf(VolumeFreezer.TaskChangedException.class);
     assertThat(task.exit().get().signal()).isEqualTo(Signal.KILL);
 
@@ -332,17 +329,14 @@ class ResticBackupsTest {
     command(job, "echo dump >/a/dump").runCommand(BackupTasks.COMMAND_LIMIT);
     assertThat(lab.data("command-a").resolve("dump")).hasContent("dump");
 
-    assertThatThrownBy(
-            () ->
-                command(job, "seq 99999; echo no room; exit 4")
-                    .runCommand(BackupTasks.COMMAND_LIMIT))
+    assertThatThrownBy(() ->
+            command(job, "seq 99999; echo no room; exit 4").runCommand(BackupTasks.COMMAND_LIMIT))
         .hasMessageContaining("exit code 4")
         .hasMessageEndingWith("99999\\nno room");
     assertThatThrownBy(() -> command(job, "sleep 999").runCommand(Duration.ofMillis(1)))
         .hasMessageContaining("was killed after 1ms");
-    assertThatThrownBy(
-            () ->
-                command(job.setBackupService("web"), "true").runCommand(BackupTasks.COMMAND_LIMIT))
+    assertThatThrownBy(() ->
+            command(job.setBackupService("web"), "true").runCommand(BackupTasks.COMMAND_LIMIT))
         .hasMessageContaining("no task of web runs");
     containers.runtime().remove("command");
   }

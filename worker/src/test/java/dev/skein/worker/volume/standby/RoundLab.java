@@ -98,14 +98,13 @@ final class RoundLab {
           afterThaw.run();
           return frozen;
         };
-    fetch(
-        (in, out) -> {
-          if (isSealed) {
-            sender.serveSealed(in, out);
-          } else {
-            sender.serve(in, out, pause);
-          }
-        });
+    fetch((in, out) -> {
+      if (isSealed) {
+        sender.serveSealed(in, out);
+      } else {
+        sender.serve(in, out, pause);
+      }
+    });
   }
 
   void fetch(Source source) throws Exception {
@@ -114,17 +113,16 @@ final class RoundLab {
     var bugs = new ArrayList<Throwable>();
     var server =
         Thread.ofPlatform()
-            .start(
-                () -> {
-                  try (var in = Channels.newInputStream(up.source());
-                      var out = Channels.newOutputStream(down.sink())) {
-                    source.serve(in, wire.apply(out));
-                  } catch (IOException _) {
-                    // The target fails too.
-                  } catch (Throwable e) {
-                    bugs.add(e);
-                  }
-                });
+            .start(() -> {
+              try (var in = Channels.newInputStream(up.source());
+                  var out = Channels.newOutputStream(down.sink())) {
+                source.serve(in, wire.apply(out));
+              } catch (IOException _) {
+                // The target fails too.
+              } catch (Throwable e) {
+                bugs.add(e);
+              }
+            });
     try (var in = Channels.newInputStream(down.source());
         var out = Channels.newOutputStream(up.sink())) {
       copy.fetch(NAMES, plan, in, out, _ -> {});

@@ -63,12 +63,11 @@ class SwappedRoundsTest {
     try (var swapper = tree.swap()) {
       IoRunnable freeze = swapper::close;
       var kept =
-          checkpoint(
-              work -> {
-                freeze.run();
-                work.run(() -> {});
-                return Duration.ZERO;
-              });
+          checkpoint(work -> {
+            freeze.run();
+            work.run(() -> {});
+            return Duration.ZERO;
+          });
       tree.assertNoMarkerIn(kept);
       tree.assertCopiedTo(kept);
     }

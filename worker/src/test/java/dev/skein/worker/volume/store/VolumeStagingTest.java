@@ -328,11 +328,10 @@ class VolumeStagingTest {
     guard.beginFreeze(NAMES);
     guard.beginFreeze(List.of("other"));
     var second =
-        new FutureTask<>(
-            () -> {
-              guard.beginFreeze(List.of("wal"));
-              return true;
-            });
+        new FutureTask<>(() -> {
+          guard.beginFreeze(List.of("wal"));
+          return true;
+        });
     var thread = Thread.ofPlatform().start(second);
     Wait.upTo(Duration.ofSeconds(30)).until(() -> thread.getState() == Thread.State.WAITING);
     assertThat(second).isNotDone();

@@ -53,13 +53,18 @@ public final class FailedMoves {
   }
 
   /// A node that has crashed reports the failure only after its downtime, but the task is replaced
-  /// when that begins.
+  /// when that begins. A replacement that was stopped again shows that the task has survived.
   private static Instant ranUntil(ClusterState state, Task task) {
     return SlotHistory.of(state, Slot.of(task)).tasks().stream()
         .filter(other -> other.getMovedFrom().isEmpty())
+        .filter(other -> TaskStates.wantsToRun(other) || !endedBefore(other, task))
         .filter(other -> other.getSpecVersion() == task.getSpecVersion())
         .map(other -> Times.instant(other.getCreatedAt()))
         .filter(Times.instant(task.getCreatedAt())::isBefore)
         .reduce(Times.instant(task.getUpdatedAt()), BinaryOperator.minBy(Instant::compareTo));
+  }
+
+  private static boolean endedBefore(Task one, Task other) {
+    return Times.compare(one.getUpdatedAt(), other.getUpdatedAt()) < 0;
   }
 }

@@ -93,6 +93,21 @@ class FailedMovesTest {
   }
 
   @Test
+  void aBriefOutageThatTheTaskSurvivesDoesNotEndItsRunTime() {
+    level = Feature.FEATURE_FAILED_MOVES_VALUE - 1;
+    start();
+    world.passWorking(Duration.ofMinutes(1));
+    var moved = world.on("web", "a");
+    world.nodeState("a", NodeState.NODE_STATE_DOWN).passWorking(Duration.ofSeconds(5));
+    world.nodeState("a", NodeState.NODE_STATE_READY).passWorking(Duration.ofMinutes(10));
+    assertThat(world.on("web", "a").getId()).isEqualTo(moved.getId());
+
+    rebootA();
+
+    assertThat(nodes()).containsExactlyInAnyOrder("a", "b");
+  }
+
+  @Test
   void aReplicaThatCausesTheFaultIsMovedThereThreeTimes() {
     start();
     world.passWorking(Duration.ofMinutes(1));

@@ -31,7 +31,7 @@ function frame(stream, payload) {
 function read(frames, pieceBytes = () => 1 << 20) {
   const found = { lines: [], notices: [] };
   const take = logReader({ line: (line) => found.lines.push(line), notice: (text) => found.notices.push(text) });
-  for (let rest = Buffer.concat(frames); rest.length > 0; ) {
+  for (let rest = Buffer.concat(frames); rest.length > 0;) {
     const size = pieceBytes();
     take(rest.subarray(0, size));
     rest = rest.subarray(size);

@@ -27,8 +27,11 @@ final class CompilerChecks {
           "--should-stop=ifNoError=FLOW",
           "-XDaddTypeAnnotationsToSymbol=true");
 
+  /// MixedMutabilityReturnType objects to each early `return List.of()`, and asks for Guava's
+  /// types.
   private static final String ERROR_PRONE =
       "-Xplugin:ErrorProne -Xep:MissingCasesInEnumSwitch:ERROR -Xep:UnusedVariable:ERROR"
+          + " -Xep:MixedMutabilityReturnType:OFF"
           + " -XepOpt:NullAway:OnlyNullMarked=true -XepOpt:NullAway:JSpecifyMode=true";
 
   private CompilerChecks() {}

@@ -206,10 +206,13 @@ class LauncherTest {
     assertThat(run(checkout.resolve("skein"), path, "version").output()).doesNotContain("building");
 
     script(tools.resolve("npm"), "exit 1");
-    script(tools.resolve("node"), "exit 1");
-    assertThat(run(checkout.resolve("skein"), path, "version").output())
-        .contains("Node.js is too old");
-    assertThat(run(checkout.resolve("skein"), path, "version").output()).doesNotContain("building");
+    for (var version : List.of("v18.0.0", "v20.0.0")) {
+      script(tools.resolve("node"), "[ $1 = --version ] && echo " + version);
+      assertThat(run(checkout.resolve("skein"), path, "version").output())
+          .contains("Node.js is too old");
+      assertThat(run(checkout.resolve("skein"), path, "version").output())
+          .doesNotContain("building");
+    }
   }
 
   @Test

@@ -5,6 +5,7 @@ import dev.skein.host.process.IoRunnable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
@@ -45,7 +46,28 @@ final class DayScript {
     if (kind.isChore()) {
       return new Chore(work).awaitEnd();
     }
-    var injection = faults.inject(kind, victim);
+    var surplus = kind == EventKind.POWER_CUT ? before.surplusWorker() : Optional.<String>empty();
+    if (surplus.isEmpty()) {
+      return playFault(day, victim, work);
+    }
+    // Two cores need most of the budget just to boot five nodes at once, so the sixth boots last.
+    var off = faults.inject(EventKind.NODE_DEATH, new Victim(surplus.get(), Map.of()));
+    try {
+      var failure = playFault(day, victim, work);
+      var begin = System.nanoTime();
+      cluster.await(longestBudget(day), () -> clients.trouble(begin).isEmpty());
+      return failure;
+    } finally {
+      off.end();
+    }
+  }
+
+  private Duration longestBudget(Day day) {
+    return Duration.ofSeconds(Collections.max(budgets.of(day).seconds().values()));
+  }
+
+  private Optional<String> playFault(Day day, Victim victim, IoRunnable work) throws IOException {
+    var injection = faults.inject(day.first().kind(), victim);
     var chore = new Chore(work);
     try {
       hold(day, chore);
@@ -61,7 +83,7 @@ final class DayScript {
       case STALL, SHORT_CUT -> cluster.hold(Duration.ofSeconds(EventKind.HICCUP_SECONDS));
       default -> {
         var begin = System.nanoTime();
-        var budget = Duration.ofSeconds(Collections.max(budgets.of(day).seconds().values()));
+        var budget = longestBudget(day);
         cluster.hold(HOLD_MIN);
         cluster.await(
             budget.plus(BEYOND_BUDGET).minus(HOLD_MIN), () -> clients.trouble(begin).isEmpty());

@@ -113,6 +113,15 @@ public record Placement(
     return replicas(service).stream().map(Replica::node).toList();
   }
 
+  /// A worker without the database or its standby, if the spare machine has joined.
+  Optional<String> surplusWorker() {
+    return !ready.contains(MonthCluster.SPARE)
+        ? Optional.empty()
+        : ready.reversed().stream()
+            .filter(node -> !node.equals(owner) && !standby.equals(Optional.of(node)))
+            .findFirst();
+  }
+
   /// The services that run more or fewer replicas than they should.
   public List<Check> unconverged() {
     return Check.SERVICES.stream()

@@ -1,6 +1,7 @@
 package dev.skein.manager.alert.notify;
 
 import dev.skein.common.time.Times;
+import dev.skein.manager.volume.query.StandbyProblems;
 import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.AlertMessage;
 import dev.skein.proto.v1.Condition;
@@ -65,7 +66,7 @@ final class AlertPolicy {
     var present = ids(problems);
     status.getToldList().stream()
         .filter(it -> !it.hasEndedAt() || !isForgotten(it, wall))
-        .filter(it -> !isEvent(it.getProblem()) || present.contains(it.getProblem().getId()))
+        .filter(it -> !isPastEvent(it.getProblem(), present, wall))
         .forEach(it -> told.put(it.getProblem().getId(), it));
     var causes = problems.stream().filter(it -> !present.contains(it.getCausedBy())).toList();
     var missed = new HashSet<>(told.keySet());
@@ -112,6 +113,15 @@ final class AlertPolicy {
         || problem.getType() == ProblemType.PROBLEM_TYPE_PROTECTION_REMOVED;
   }
 
+  /// A recent failover can return to the list, for example with a new volume of the same name.
+  private static boolean isPastEvent(Problem problem, Set<String> present, Instant wall) {
+    var mayReturn =
+        problem.getType() == ProblemType.PROBLEM_TYPE_FAILED_OVER
+            && wall.isBefore(
+                Times.instant(problem.getSince()).plus(StandbyProblems.FAILOVER_SHOWN));
+    return isEvent(problem) && !present.contains(problem.getId()) && !mayReturn;
+  }
+
   private boolean hasLasted(Problem problem, Duration length) {
     return isEvent(problem) || sightings.hasLasted(problem.getId(), length);
   }
@@ -148,6 +158,7 @@ final class AlertPolicy {
       needed = needed.plusSeconds(1).multipliedBy(RETURN_FACTOR);
     }
     return !entry.hasEndedAt()
+        && !isEvent(entry.getProblem())
         && gone != null
         && (gone.compareTo(needed) >= 0 || gone.compareTo(GONE_MAX) >= 0);
   }

@@ -36,7 +36,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Finds the standbys that are missing or behind, and the recent failovers. Pure.
 public record StandbyProblems(ClusterState state, Instant now) {
-  private static final Duration FAILOVER_SHOWN = Duration.ofHours(1);
+  /// How long a completed failover is listed.
+  public static final Duration FAILOVER_SHOWN = Duration.ofHours(1);
 
   public static List<Problem> of(Observation seen) {
     var finder = new StandbyProblems(seen.state(), seen.now());
@@ -140,17 +141,12 @@ public record StandbyProblems(ClusterState state, Instant now) {
       return services.stream()
           .allMatch(it -> Times.compare(it.getCreatedAt(), failover.getPhaseSince()) > 0);
     }
-    var target = state.node(failover.getTargetNodeId());
-    // The lost node still lists its outdated copy.
-    var others =
-        state.nodes().values().stream()
-            .filter(node -> !node.getId().equals(failover.getSourceNodeId()))
-            .toList();
-    return target != null
-        && failover.getVolumesList().stream()
-            .allMatch(volume ->
-                DeletedVolumes.isAbsent(target, volume)
-                    && others.stream().noneMatch(it -> DeletedVolumes.isListed(it, volume)));
+    // The lost node still lists its outdated copy. The others count with their last report, so that
+    // the problem does not return when one of them fails.
+    return state.nodes().values().stream()
+        .filter(node -> !node.getId().equals(failover.getSourceNodeId()))
+        .noneMatch(node ->
+            failover.getVolumesList().stream().anyMatch(it -> DeletedVolumes.isListed(node, it)));
   }
 
   private Problem failedOver(VolumeJob job) {

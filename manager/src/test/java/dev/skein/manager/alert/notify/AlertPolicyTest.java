@@ -106,6 +106,25 @@ class AlertPolicyTest {
   }
 
   @Test
+  void aFailoverThatReturnsToTheListIsNotSentAgain() {
+    var failover =
+        Problems.degraded(PROBLEM_TYPE_FAILED_OVER, "volume", "data", "To w2.", "Rescue.")
+            .setSince(Times.timestamp(START))
+            .build();
+    pass(60, failover);
+    pass(60, node("w1"));
+    pass(600);
+    pass(60, failover);
+    assertThat(messages()).containsExactly("+data", "+w1", "-w1");
+
+    pass(3600);
+    pass(60, node("w2"));
+    assertThat(status.getToldList())
+        .extracting(it -> it.getProblem().getId())
+        .containsExactly("node-down/w1", "node-down/w2");
+  }
+
+  @Test
   void shortProblemsThatAreFarApartAreNeverTold() {
     for (var i = 0; i < 50; i++) {
       pass(45);

@@ -38,6 +38,8 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 class StandbyProblemsTest {
   private final World world = VolumeWorld.create("a");
@@ -251,6 +253,59 @@ class StandbyProblemsTest {
 
   @Test
   void aFailoverIsNoLongerListedOnceItsVolumesAreDeleted() throws Exception {
+    failOverAndRemoveTheService();
+    assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).as("the volumes remain").hasSize(1);
+
+    list("b");
+    assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).isEmpty();
+
+    world.elapse(ofSeconds(1)).create(stateful("db", "data", "log"));
+    list("b", "data", "log");
+    assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).as("these are new volumes").isEmpty();
+  }
+
+  @ParameterizedTest
+  @EnumSource(names = {"NODE_STATE_UNKNOWN", "NODE_STATE_DISCONNECTED", "NODE_STATE_DOWN"})
+  void aFailoverOfDeletedVolumesDoesNotReturnWhenTheirNodeFails(NodeState state) throws Exception {
+    failOverAndRemoveTheService();
+    list("b");
+
+    world.nodeState("b", state);
+
+    assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).isEmpty();
+  }
+
+  @Test
+  void aFailoverOfDeletedVolumesDoesNotReturnWhenTheirNodeIsRemoved() throws Exception {
+    failOverAndRemoveTheService();
+    list("b");
+
+    world.change(ChangeSets.remove(Kinds.NODE, "b"));
+
+    assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).isEmpty();
+  }
+
+  @Test
+  void aFailoverOfDeletedVolumesDoesNotReturnWhenTheirNodeLacksADisk() throws Exception {
+    failOverAndRemoveTheService();
+    list("b");
+
+    var names = NodeVolumeNames.newBuilder().setIncomplete(true);
+    world.node("b", it -> it.setDescription(it.getDescription().toBuilder().setVolumes(names)));
+
+    assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).isEmpty();
+  }
+
+  @Test
+  void aFailoverStaysListedWhileTheNodeWithItsVolumesIsDown() throws Exception {
+    failOverAndRemoveTheService();
+
+    world.nodeState("b", NodeState.NODE_STATE_DOWN);
+
+    assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).hasSize(1);
+  }
+
+  private void failOverAndRemoveTheService() throws Exception {
     addStandbyNode();
     completeRound();
     list("a", "data", "log");
@@ -261,14 +316,6 @@ class StandbyProblemsTest {
     world.change(ChangeSets.create(Kinds.VOLUME_JOB, done.setId("f").build()));
     world.tasks("db").forEach(task -> world.change(ChangeSets.remove(Kinds.TASK, task.getId())));
     world.change(ChangeSets.remove(Kinds.SERVICE, "db"));
-    assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).as("the volumes remain").hasSize(1);
-
-    list("b");
-    assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).isEmpty();
-
-    world.elapse(ofSeconds(1)).create(stateful("db", "data", "log"));
-    list("b", "data", "log");
-    assertThat(problems(PROBLEM_TYPE_FAILED_OVER)).as("these are new volumes").isEmpty();
   }
 
   private void list(String node, String... volumes) {

@@ -82,6 +82,11 @@ stage_deb() {
     ln previous.deb next.deb 2>/dev/null || fail "it has no previous version"
   fi
   [ "$(dpkg-deb -f next.deb Package)" = skein ] || fail "this is no package of Skein"
+  # dpkg would refuse the package only after it has replaced the running program.
+  needs=$(dpkg-deb -f next.deb Depends | sed -n 's/.*libc6 (>= \([^)]*\)).*/\1/p')
+  glibc=$(dpkg-query -Wf '${Version}' "libc6:$(dpkg --print-architecture)")
+  dpkg --compare-versions "$glibc" ge "$needs" ||
+    fail "the package needs glibc $needs, and it has ${glibc%%-*}: upgrade its system, or build the package with a JDK such as Temurin"
   dpkg-deb --fsys-tarfile next.deb | tar -xO ".$home/release" >release || fail "the package is damaged"
   repack || fail "the installed version cannot be saved"
 }

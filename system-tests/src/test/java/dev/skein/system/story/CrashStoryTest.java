@@ -3,6 +3,8 @@ package dev.skein.system.story;
 import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.host.process.ProcFs;
+import dev.skein.host.process.ProcessStat;
 import dev.skein.system.client.HttpLoad;
 import dev.skein.system.client.Tasks;
 import dev.skein.system.client.Writers;
@@ -344,7 +346,9 @@ final class CrashStoryTest {
       load.awaitMore(50, SOON);
       assertThat(load.failures()).isEqualTo(before);
     }
-    assertThat(leader.taskProcesses()).isEmpty();
+    // A supervisor is a child of init, which may leave it a zombie for a while.
+    assertThat(leader.taskProcesses())
+        .noneMatch(pid -> ProcFs.stat(pid).filter(ProcessStat::alive).isPresent());
     assertThat(Tasks.awaitRunning(other, SERVICE, 10)).noneMatch(task -> task.node().equals(id));
 
     leader.start();

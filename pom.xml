@@ -4,7 +4,7 @@
 
   <groupId>dev.skein</groupId>
   <artifactId>skein-parent</artifactId>
-  <version>0.9.0-SNAPSHOT</version>
+  <version>0.10.0-SNAPSHOT</version>
   <packaging>pom</packaging>
 
   <modules>

@@ -4,7 +4,7 @@
   <parent>
     <groupId>dev.skein</groupId>
     <artifactId>skein-parent</artifactId>
-    <version>0.9.0-SNAPSHOT</version>
+    <version>0.10.0-SNAPSHOT</version>
   </parent>
   <artifactId>skein-metrics</artifactId>
 

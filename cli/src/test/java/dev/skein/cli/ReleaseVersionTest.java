@@ -19,9 +19,9 @@ class ReleaseVersionTest {
   private static final String SCRIPT = "cli/src/main/launch/release.sh";
   private static final String OPTIONS = "proto/src/main/protobuf/skein/v1/options.proto";
 
-  /// The forms that packages had before 0.9.0, in order. The last one is release 24eb938c.
+  /// The forms that packages had up to release 0.9.0, in order.
   private static final List<String> EARLIER =
-      List.of("0.1.0~SNAPSHOT", "0.1.0+897.c23cf14b", "0.1.0+2494.24eb938c");
+      List.of("0.1.0~SNAPSHOT", "0.1.0+897.c23cf14b", "0.1.0+2494.24eb938c", "0.9.0");
 
   @TempDir Path checkout;
 
@@ -40,45 +40,73 @@ class ReleaseVersionTest {
   @Test
   void thisCheckoutSortsAfterEarlierBuilds() throws Exception {
     commit();
-    assertAscending(List.of(EARLIER.getLast(), "0.1.0+99999.ffffffff", version()));
+    assertAscending(List.of(EARLIER.getLast(), "0.9.0+99999.ffffffff", version()));
   }
 
   @Test
   void buildsSortInTheOrderOfTheirCommits() throws Exception {
     var versions = new ArrayList<>(EARLIER);
-    setPomVersion("0.9.0");
+    setPomVersion("0.10.0-SNAPSHOT");
     // The count gains a digit at the tenth commit.
     for (var count = 1; count <= 10; count++) {
       commit();
       versions.add(version());
     }
-    run("git", "tag", "v0.9.0");
-    versions.add(version());
-    commit();
-    versions.add(version());
-    setPomVersion("0.9.1");
-    commit();
-    versions.add(version());
-    run("git", "tag", "v0.9.1");
-    versions.add(version());
+    for (var next : List.of("0.10.0", "0.10.1-SNAPSHOT", "0.10.1")) {
+      setPomVersion(next);
+      commit();
+      versions.add(version());
+    }
     assertAscending(versions);
   }
 
   @Test
-  void onlyTheUnchangedTaggedCommitHasThePlainVersion() throws Exception {
-    setPomVersion("0.9.0");
-    var candidate = commit();
-    var release = commit();
-    run("git", "tag", "-a", "-m", "Release", "v0.9.0");
-    assertThat(version()).isEqualTo("0.9.0");
+  void aCommitWithoutSnapshotIsAReleaseWithOrWithoutATag() throws Exception {
+    setPomVersion("0.10.0");
+    commit();
+    assertThat(version()).isEqualTo("0.10.0");
 
-    Files.writeString(checkout.resolve(OPTIONS), "");
-    assertThat(version()).isEqualTo("0.9.0+2." + release + ".dirty");
+    run("git", "tag", "v0.10.0");
+    assertThat(version()).isEqualTo("0.10.0");
+  }
+
+  @Test
+  void aTagDoesNotMakeASnapshotARelease() throws Exception {
+    setPomVersion("0.10.0-SNAPSHOT");
+    var tagged = commit();
+    run("git", "tag", "-a", "-m", "Release", "v0.10.0");
+    assertThat(version()).isEqualTo("0.10.0~1." + tagged);
+
     var later = commit();
-    assertThat(version()).isEqualTo("0.9.0+3." + later);
+    assertThat(version()).isEqualTo("0.10.0~2." + later);
+  }
 
-    run("git", "checkout", "-q", candidate);
-    assertThat(version()).isEqualTo("0.9.0~1." + candidate);
+  @Test
+  void uncommittedChangesAreNeverARelease() throws Exception {
+    setPomVersion("0.10.0-SNAPSHOT");
+    var snapshot = commit();
+    Files.writeString(checkout.resolve(OPTIONS), "");
+    assertThat(version()).isEqualTo("0.10.0~1." + snapshot + ".dirty");
+
+    setPomVersion("0.10.0");
+    assertThat(version()).isEqualTo("0.10.0~1." + snapshot + ".dirty");
+
+    var release = commit();
+    Files.writeString(checkout.resolve(OPTIONS), "changed");
+    assertThat(version()).isEqualTo("0.10.0~2." + release + ".dirty");
+  }
+
+  @Test
+  void aCopyWithoutGitIsAReleaseOnlyWithoutSnapshot() throws Exception {
+    setPomVersion("0.10.0-SNAPSHOT");
+    commit();
+    var firstCommit = version();
+    Files.move(checkout.resolve(".git"), checkout.resolve("unused"));
+    assertThat(version()).isEqualTo("0.10.0~0.unknown");
+    assertAscending(List.of("0.9.0", version(), firstCommit, "0.10.0"));
+
+    setPomVersion("0.10.0");
+    assertThat(version()).isEqualTo("0.10.0");
   }
 
   private void assertAscending(List<String> versions) throws Exception {
@@ -89,7 +117,7 @@ class ReleaseVersionTest {
   }
 
   private void setPomVersion(String version) throws IOException {
-    Files.writeString(checkout.resolve("pom.xml"), "  <version>" + version + "-SNAPSHOT</version>");
+    Files.writeString(checkout.resolve("pom.xml"), "  <version>" + version + "</version>");
   }
 
   /// Commits all changes, and returns the short hash.

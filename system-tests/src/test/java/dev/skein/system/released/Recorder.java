@@ -115,12 +115,12 @@ public final class Recorder {
     }
   }
 
-  private static void write(Path file, Collection<String> entries) throws IOException {
+  static void write(Path file, Collection<String> entries) throws IOException {
     Files.write(file, new TreeSet<>(entries));
   }
 
   /// Ends the daemon and its tasks as a power failure does.
-  private static void kill(DevNode node) throws Exception {
+  static void kill(DevNode node) throws Exception {
     Await.soon(
         node.name() + "'s processes end",
         () -> {

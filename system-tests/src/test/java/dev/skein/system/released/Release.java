@@ -3,7 +3,6 @@ package dev.skein.system.released;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.system.docs.Checkout;
-import dev.skein.testcluster.Command;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -11,7 +10,6 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 
 /// What `system-tests/record-release` has recorded of one release.
 ///
@@ -55,19 +53,16 @@ public record Release(Path directory) {
 
   /// The entries of a file in the archive: `answered.txt` or `stored.txt`.
   public List<String> objects(String file) throws Exception {
-    return tar("--to-stdout", file);
+    return archive().lines(file);
   }
 
   /// Unpacks the data root of the node `m1` or `w1` as `data` in a directory.
   public void unpack(String node, Path parent) throws Exception {
-    var _ = tar("--directory=" + parent, "--strip-components=1", node);
+    archive().unpack(node, parent);
   }
 
-  private List<String> tar(String... arguments) throws Exception {
-    var line =
-        new ArrayList<>(List.of("tar", "--no-same-owner", "-xzf", directory + "/state.tar.gz"));
-    line.addAll(List.of(arguments));
-    return Command.run(line, Map.of()).ok().lines();
+  private Archive archive() {
+    return new Archive(directory.resolve("state.tar.gz"));
   }
 
   /// Fails with every recorded entry that this build does not have. Additions pass.

@@ -82,12 +82,7 @@ final class ReleasedDataTest {
   }
 
   private static void requireStored(Release release, ClusterState state) throws Exception {
-    var recorded = release.objects("stored.txt");
-    var today = StoredObjects.entries(state);
-    release.requireKept("the stored objects", recorded, today);
-    assertThat(today.stream().filter(entry -> entry.matches("\\w+/\\w+ is set")))
-        .as("no removed object is back")
-        .isSubsetOf(recorded);
+    StoredObjects.requireKept(release, release.objects("stored.txt"), state);
   }
 
   @ParameterizedTest

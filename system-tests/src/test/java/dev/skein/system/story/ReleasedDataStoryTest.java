@@ -4,11 +4,11 @@ import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.net.httpserver.HttpServer;
-import dev.skein.cli.dev.DevNode;
 import dev.skein.host.file.FileTree;
 import dev.skein.system.client.Http;
 import dev.skein.system.client.Tasks;
 import dev.skein.system.released.Answers;
+import dev.skein.system.released.RecordedAddresses;
 import dev.skein.system.released.RecordedVolume;
 import dev.skein.system.released.Release;
 import dev.skein.testcluster.Await;
@@ -17,21 +17,15 @@ import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
 import dev.skein.testing.ReleaseOnly;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.StandardOpenOption;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.regex.Pattern;
-import org.jspecify.annotations.Nullable;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -40,6 +34,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// `system-tests/record-release` shows what the data holds.
 final class ReleasedDataStoryTest {
   private static final boolean ROOT = System.getProperty("user.name").equals("root");
+
+  @RegisterExtension static final RecordedAddresses ADDRESSES = new RecordedAddresses("127.98.0");
 
   @RegisterExtension
   static final TestCluster CLUSTER =
@@ -80,27 +76,7 @@ final class ReleasedDataStoryTest {
   private static final Pattern PULLED =
       Pattern.compile("image/[\\w:]+\\.(Created|Size|VirtualSize)");
 
-  private static @Nullable ServerSocket addresses;
-
   private final List<TestNode> started = new ArrayList<>();
-
-  /// The same story may run in another checkout.
-  @BeforeAll
-  static void reserveTheAddresses() throws Exception {
-    var lock = InetAddress.getByName("127.98.0.254");
-    addresses =
-        Await.value(
-            "the recorded addresses are free",
-            Duration.ofMinutes(10),
-            () -> Optional.of(new ServerSocket(DevNode.PORT, 1, lock)));
-  }
-
-  @AfterAll
-  static void releaseTheAddresses() throws IOException {
-    if (addresses != null) {
-      addresses.close();
-    }
-  }
 
   /// A later test has a node with the same id, and so with the same cgroups and files of runc.
   @AfterEach

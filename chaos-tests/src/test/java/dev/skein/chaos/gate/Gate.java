@@ -63,7 +63,8 @@ final class Gate {
   /// Begins the names of the clients' services, whose replicas no node can run.
   static final String WORKLOAD_PREFIX = "wl-";
 
-  private static final Set<String> LEADERS_DEATHS = Set.of("kill", "power.cut");
+  private static final Set<String> LEADERS_DEATHS =
+      Set.of("kill", "power.cut", SlowFollowerFaults.KILL.name());
   private static final String CLIENT_GAVE_UP = "did not answer within";
 
   private static final int KEYS = 50;

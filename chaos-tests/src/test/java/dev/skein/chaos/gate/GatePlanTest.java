@@ -46,7 +46,7 @@ class GatePlanTest {
       var rows = GatePlan.oneOfEachKind(Rows.ALL, seed);
       assertThat(rows).isEqualTo(GatePlan.oneOfEachKind(Rows.ALL, seed));
       var steps = GatePlan.of(rows, true, seed).steps();
-      assertThat(steps).hasSameSizeAs(rows).hasSizeLessThan(60);
+      assertThat(steps).hasSameSizeAs(rows).hasSizeLessThan(65);
       assertThat(steps).map(step -> step.row().fault()).hasSameElementsAs(faults);
       assertThat(steps).filteredOn(step -> step.row().count() == 0).allMatch(Step::checked);
       steps.forEach(step -> names.add(step.row().name()));

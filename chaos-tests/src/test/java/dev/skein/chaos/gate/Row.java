@@ -153,6 +153,7 @@ public record Row(
                     ContainerFaults.ALL,
                     FrontDoor.FAULTS,
                     ProxyFaults.ALL,
+                    SlowFollowerFaults.ALL,
                     List.of(HangingTasks.FAULT))
                 .flatMap(List::stream)
                 .filter(own -> own.name().equals(fault))

@@ -15,6 +15,7 @@ public final class Rows {
               NetworkRows.ALL,
               RepairRows.ALL,
               DiskRows.ALL,
+              SlowFollowerRows.ALL,
               ClockRows.ALL,
               FloodRows.ALL,
               ContainerRows.ALL,

@@ -53,9 +53,12 @@ public final class RaftLimits {
   /// apply do not wait.
   public static final Duration REMOVAL_NOTICE = Duration.ofSeconds(5);
 
-  /// How long that shutdown itself may take. It applies the committed entries, and waits for the
-  /// disk.
+  /// How long Ratis' shutdown may take. It applies the committed entries, and waits for the disk.
   public static final Duration CLOSING_MAX = Duration.ofMinutes(2);
+
+  /// How long a hand-over may outlast its timeout. Ratis starts its own timer only once it has the
+  /// member's lock.
+  public static final Duration HAND_OVER_GRACE = Duration.ofSeconds(1);
 
   /// Interval between checks by `RaftHealthWatch` while something is under way.
   public static final Duration WATCH_INTERVAL = Duration.ofMillis(50);

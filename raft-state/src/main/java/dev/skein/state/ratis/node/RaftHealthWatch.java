@@ -10,6 +10,7 @@ import dev.skein.state.ratis.server.LogIndexes;
 import dev.skein.state.ratis.server.RaftMembership;
 import dev.skein.state.ratis.server.RatisInternals;
 import dev.skein.state.ratis.server.RatisServer;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.Optional;
@@ -19,13 +20,14 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.util.LifeCycle;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Checks for conditions that Ratis does not report: it stopped by itself, the process was paused,
-/// the leader's disk hangs, or there is no leader. Also sends or expires waiting proposals. Looks
-/// every [RaftLimits#WATCH_INTERVAL] while something is under way, and otherwise rests until it is
-/// woken, for [RaftLimits#SILENCE] at most.
+/// the leader's disk hangs, an election has failed, or there is no leader. Also sends or expires
+/// waiting proposals. Looks every [RaftLimits#WATCH_INTERVAL] while something is under way, and
+/// otherwise rests until it is woken, for [RaftLimits#SILENCE] at most.
 ///
 /// Runs its own thread from [#start] until it is closed or the member has stopped.
 final class RaftHealthWatch implements AutoCloseable {
@@ -46,6 +48,7 @@ final class RaftHealthWatch implements AutoCloseable {
   private long lastLeaderNanos;
   private long lastAliveNanos;
   private boolean dialsRpcPorts;
+  private @Nullable Thread electionCheck;
 
   /// Whether the last look found a leader, and every entry on the disk.
   private boolean isSettled;
@@ -165,11 +168,30 @@ final class RaftHealthWatch implements AutoCloseable {
       isSettled = log.stored() >= log.next() - 1;
       return true;
     }
+    if (division.getInfo().isCandidate() && (electionCheck == null || !electionCheck.isAlive())) {
+      // The check may wait for the disk, which this thread must not.
+      electionCheck = Thread.ofVirtual().name("raft-election-check").start(this::checkElection);
+    }
     if (now - lastLeaderNanos > RaftLimits.NO_LEADER_RECONNECT.toNanos()) {
       lastLeaderNanos = now;
       server.reconnect();
     }
     return true;
+  }
+
+  /// Fails a candidate that could not store its term and vote (RATIS-2645). An election that waits
+  /// for a slow disk has not failed.
+  private void checkElection() {
+    try {
+      if (RatisInternals.isStuckCandidate(division)) {
+        failed.accept(
+            new IOException(
+                "an election failed, probably because the term and the vote could not be stored;"
+                    + " check the disk, then start again"));
+      }
+    } catch (ReflectiveOperationException e) {
+      failed.accept(e);
+    }
   }
 
   /// A removed member stops too, but may learn of its removal a little later.

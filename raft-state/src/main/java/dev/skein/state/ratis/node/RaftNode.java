@@ -1,5 +1,6 @@
 package dev.skein.state.ratis.node;
 
+import dev.skein.common.time.Wait;
 import dev.skein.state.ReplicatedStateMachine;
 import dev.skein.state.StoreException;
 import dev.skein.state.ratis.LogPosition;
@@ -21,6 +22,7 @@ import dev.skein.state.seal.Sealer;
 import java.io.IOException;
 import java.net.BindException;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
@@ -263,7 +265,8 @@ public final class RaftNode implements AutoCloseable {
   }
 
   /// Stops: proposals without an outcome fail, leadership is lost, files are closed. Hand over
-  /// leadership first to spare the group an election.
+  /// leadership first to spare the group an election. Waits for [RaftLimits#CLOSING_MAX] at most,
+  /// and then reports a failure: the files stay locked until the process exits.
   @Override
   public void close() {
     ended.set(true);
@@ -276,10 +279,30 @@ public final class RaftNode implements AutoCloseable {
     machine.awaitEndAfterFailure();
     RatisServer opened = server;
     if (opened != null) {
-      opened.close();
+      closeWithinLimit(opened);
     }
     leadership.close();
     completions.shutdown();
+  }
+
+  /// Ratis' own waits for its threads have no limit, or one of a day (RATIS-2731, RATIS-2733).
+  private void closeWithinLimit(RatisServer opened) {
+    Thread closer =
+        Thread.ofPlatform().daemon().name("raft-close-" + config.self().id()).start(opened::close);
+    try {
+      Wait.upTo(RaftLimits.CLOSING_MAX)
+          .every(Duration.ofMillis(1), RaftLimits.WATCH_INTERVAL)
+          .on(nanoTime)
+          .uninterruptibly()
+          .require(
+              "Raft to apply the committed entries and close its log", () -> !closer.isAlive());
+    } catch (IOException e) {
+      IOException failure =
+          new IOException(e.getMessage() + "; check the disk, then restart the daemon");
+      failure.setStackTrace(closer.getStackTrace());
+      LOG.error("this manager did not stop", failure);
+      leadership.failed(failure);
+    }
   }
 
   /// The monotonic clock of this member, in nanoseconds.

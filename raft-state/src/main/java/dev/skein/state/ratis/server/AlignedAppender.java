@@ -1,6 +1,7 @@
 package dev.skein.state.ratis.server;
 
 import dev.skein.state.ratis.RaftLimits;
+import java.io.IOException;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.grpc.GrpcFactory;
@@ -42,6 +43,21 @@ final class AlignedAppender extends GrpcLogAppender {
 
   private AlignedAppender(RaftServer.Division server, LeaderState leader, FollowerInfo follower) {
     super(server, leader, follower);
+  }
+
+  /// Ends the leadership if the appender of a voter fails. Ratis would replace the appender with
+  /// one that treats the voter as a joining member for the rest of the term: it gets a needless
+  /// snapshot, its higher term is ignored, and a failed addition of another member removes its
+  /// appender (RATIS-2821, RATIS-2834). A new term has new appenders.
+  @Override
+  public void run() throws IOException {
+    try {
+      super.run();
+    } finally {
+      if (isRunning() && getServer().getRaftConf().getPeer(getFollowerId()) != null) {
+        RatisInternals.stepDown(getServer(), "replication to " + getFollowerId() + " has failed");
+      }
+    }
   }
 
   @Override

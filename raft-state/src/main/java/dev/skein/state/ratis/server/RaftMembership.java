@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
@@ -39,6 +40,9 @@ public final class RaftMembership {
   private final AtomicLong callIds = new AtomicLong();
   private final Supplier<StoreException> notLeader;
   private final AtomicBoolean changing = new AtomicBoolean();
+
+  /// Hand-overs that have neither ended nor passed their deadline. Guarded by `this`.
+  private int handOvers;
 
   public RaftMembership(RaftServer.Division division, Supplier<StoreException> notLeader) {
     this.server = division.getRaftServer();
@@ -166,13 +170,32 @@ public final class RaftMembership {
             RaftPeerId.valueOf(id),
             within.toMillis());
     long term = division.getInfo().getCurrentTerm();
-    return outcome("the hand-over failed", submit(() -> server.transferLeadershipAsync(request)))
+    countHandOvers(1);
+    CompletableFuture<RaftClientReply> reply =
+        submit(() -> server.transferLeadershipAsync(request));
+    // Ratis may begin the hand-over only after the deadline.
+    var _ = reply.whenComplete((_, _) -> countHandOvers(0));
+    CompletableFuture<RaftClientReply> bounded =
+        reply
+            .copy()
+            .orTimeout(within.plus(RaftLimits.HAND_OVER_GRACE).toNanos(), TimeUnit.NANOSECONDS)
+            .whenComplete((_, _) -> countHandOvers(-1));
+    return outcome("the hand-over failed", bounded)
         .exceptionally(failure -> {
           if (root(failure) instanceof UnavailableException failed) {
             throw notTakenOver(failed, term);
           }
           throw new CompletionException(root(failure));
         });
+  }
+
+  /// Steps down if Ratis refuses writes although no hand-over is in progress. After a hand-over
+  /// that fails at once, Ratis refuses them until a leader is elected (RATIS-2834).
+  private synchronized void countHandOvers(int change) {
+    handOvers += change;
+    if (handOvers == 0 && division.getInfo().isLeader() && RatisInternals.refusesWrites(division)) {
+      RatisInternals.stepDown(division, "Raft still refuses writes after a failed hand-over");
+    }
   }
 
   /// A successor on a busy machine may miss the election's timeout, so that another member wins.

@@ -10,16 +10,21 @@ import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.util.Arrays;
 import java.util.EnumSet;
-import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSession;
 import javax.net.ssl.X509ExtendedTrustManager;
 import org.apache.ratis.grpc.server.GrpcServices;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.proto.grpc.RaftServerProtocolServiceGrpc;
 import org.apache.ratis.thirdparty.io.grpc.Attributes;
 import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCall;
+import org.apache.ratis.thirdparty.io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
 import org.apache.ratis.thirdparty.io.grpc.Grpc;
 import org.apache.ratis.thirdparty.io.grpc.Metadata;
 import org.apache.ratis.thirdparty.io.grpc.ServerCall;
@@ -41,13 +46,16 @@ final class RaftPortGuard
     implements GrpcServices.Customizer, ServerCallExecutorSupplier, ServerInterceptor {
   private static final String KEY_TYPE = "EC";
   private static final Attributes.Key<String> REFUSAL = Attributes.Key.create("skein-refusal");
+  private static final String VOTE =
+      RaftServerProtocolServiceGrpc.getRequestVoteMethod().getFullMethodName();
+  private static final String SNAPSHOT =
+      RaftServerProtocolServiceGrpc.getInstallSnapshotMethod().getFullMethodName();
 
+  private final VoteDurability votes;
+  private final SealedStateMachine machine;
   private final TermService terms;
   private final @Nullable RaftTls tls;
   private final @Nullable RaftAcceptor acceptor;
-
-  /// Syncs to run before an answer is sent, by method name.
-  private final Map<String, Runnable> syncs;
 
   /// @param tls null for plaintext
   /// @param acceptor null for plaintext
@@ -60,12 +68,8 @@ final class RaftPortGuard
     this.terms = terms;
     this.tls = tls;
     this.acceptor = acceptor;
-    this.syncs =
-        Map.of(
-            RaftServerProtocolServiceGrpc.getRequestVoteMethod().getFullMethodName(),
-            votes::sync,
-            RaftServerProtocolServiceGrpc.getInstallSnapshotMethod().getFullMethodName(),
-            machine::syncReceipt);
+    this.votes = votes;
+    this.machine = machine;
   }
 
   @Override
@@ -108,19 +112,44 @@ final class RaftPortGuard
           new Metadata());
       return new ServerCall.Listener<>() {};
     }
-    Runnable sync = syncs.get(call.getMethodDescriptor().getFullMethodName());
-    if (sync == null) {
-      return next.startCall(call, headers);
+    String method = call.getMethodDescriptor().getFullMethodName();
+    if (VOTE.equals(method)) {
+      return startVote(call, headers, next);
     }
     return next.startCall(
-        new ForwardingServerCall.SimpleForwardingServerCall<Q, R>(call) {
-          @Override
-          public void sendMessage(R message) {
-            sync.run();
-            super.sendMessage(message);
+        SNAPSHOT.equals(method) ? beforeReply(call, _ -> machine.syncReceipt()) : call, headers);
+  }
+
+  private <Q, R> ServerCall.Listener<Q> startVote(
+      ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
+    AtomicReference<RequestVoteRequestProto> request = new AtomicReference<>();
+    Consumer<R> sync =
+        reply -> {
+          if (((RequestVoteReplyProto) reply).getServerReply().getSuccess()) {
+            votes.syncVote(Objects.requireNonNull(request.get(), "request"));
+          } else {
+            votes.sync();
           }
-        },
-        headers);
+        };
+    return new SimpleForwardingServerCallListener<>(
+        next.startCall(beforeReply(call, sync), headers)) {
+      @Override
+      public void onMessage(Q message) {
+        request.set((RequestVoteRequestProto) message);
+        super.onMessage(message);
+      }
+    };
+  }
+
+  /// @param sync throws to withhold the reply
+  private static <Q, R> ServerCall<Q, R> beforeReply(ServerCall<Q, R> call, Consumer<R> sync) {
+    return new ForwardingServerCall.SimpleForwardingServerCall<>(call) {
+      @Override
+      public void sendMessage(R message) {
+        sync.accept(message);
+        super.sendMessage(message);
+      }
+    };
   }
 
   private static final class Certificates extends ServerTransportFilter {

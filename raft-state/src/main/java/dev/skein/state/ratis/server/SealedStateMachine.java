@@ -269,7 +269,7 @@ public final class SealedStateMachine extends BaseStateMachine {
   /// After an entry has failed, waits until Ratis has closed the group because of that failure.
   ///
   /// If the server is closed before Ratis has seen the failure, its updater thread spins for ever,
-  /// waiting for the failed entry to be applied, and the closing never ends.
+  /// waiting for the failed entry to be applied, and the closing never ends (RATIS-2731).
   public void awaitEndAfterFailure() {
     try {
       if (applyFailed && !closed.await(FAILURE_END_SECONDS, TimeUnit.SECONDS)) {
@@ -379,6 +379,19 @@ public final class SealedStateMachine extends BaseStateMachine {
   public void close() throws IOException {
     closed.countDown();
     snapshotWriter.shutdown();
+    stopCacheEviction();
     super.close();
+  }
+
+  /// Ratis closes the state machine just before the log, whoever has begun the shutdown.
+  private void stopCacheEviction() throws IOException {
+    RaftServer server = getServer().getNow(null);
+    try {
+      if (server != null) {
+        RatisInternals.stopCacheEviction(server.getDivision(getGroupId()));
+      }
+    } catch (ReflectiveOperationException e) {
+      throw new IOException("cannot stop the eviction of log segments", e);
+    }
   }
 }

@@ -14,8 +14,29 @@ import org.jspecify.annotations.Nullable;
 record StoredVote(long term, boolean voted) {
   static final StoredVote NONE = new StoredVote(0, false);
 
+  /// The content of the metadata file.
+  ///
+  /// @param votedFor the candidate's id, empty without a vote
+  record Metadata(long term, String votedFor) {
+    static final Metadata NONE = new Metadata(0, "");
+
+    /// Whether this content rules out a vote for anyone but `candidate` in `electionTerm`.
+    boolean covers(long electionTerm, String candidate) {
+      return term > electionTerm || (term == electionTerm && votedFor.equals(candidate));
+    }
+
+    StoredVote vote() {
+      return new StoredVote(term, !votedFor.isEmpty());
+    }
+  }
+
   /// @throws RaftStorageException if the file is missing or damaged
   static StoredVote read(Path file) throws IOException {
+    return readMetadata(file).vote();
+  }
+
+  /// @throws RaftStorageException if the file is missing or damaged
+  static Metadata readMetadata(Path file) throws IOException {
     if (!Files.exists(file)) {
       throw new RaftStorageException(
           file, "is missing: it holds the term and the vote of this manager", null);
@@ -24,7 +45,7 @@ record StoredVote(long term, boolean voted) {
     try {
       values.load(new StringReader(Files.readString(file, StandardCharsets.ISO_8859_1)));
       String votedFor = text(values, "votedFor");
-      return new StoredVote(Long.parseLong(text(values, "term")), !votedFor.isEmpty());
+      return new Metadata(Long.parseLong(text(values, "term")), votedFor);
     } catch (IllegalArgumentException e) {
       throw new RaftStorageException(file, "is damaged: " + e.getMessage(), e);
     }

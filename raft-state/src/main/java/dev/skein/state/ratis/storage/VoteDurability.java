@@ -1,6 +1,7 @@
 package dev.skein.state.ratis.storage;
 
 import dev.skein.common.file.DurableFile;
+import dev.skein.state.ratis.RaftStorageException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.ClosedByInterruptException;
@@ -23,9 +24,9 @@ import org.apache.ratis.util.ProtoUtils;
 /// Ratis writes term and vote by fsync and rename but does not fsync the directory, so a power cut
 /// can bring an older vote back and let a member vote twice in a term. A vote counts once another
 /// member learns of it, by one of two messages: the answer to a vote request (`RaftPortGuard` calls
-/// [#sync] before sending it) or the candidate's own request (Ratis first runs the code injected at
-/// its sending point). A sole voter sends neither, and no other member can contradict it. Works on
-/// every file system, unlike the `dirsync` inode flag. Thread-safe.
+/// [#syncVote] before sending it) or the candidate's own request (Ratis first runs the code
+/// injected at its sending point). A sole voter sends neither, and no other member can contradict
+/// it. Works on every file system, unlike the `dirsync` inode flag. Thread-safe.
 public final class VoteDurability implements AutoCloseable {
   // Ratis has one injection point per process, so its members share this.
   private static final ConcurrentHashMap<RaftGroupMemberId, Set<VoteDurability>> MEMBERS =
@@ -41,7 +42,7 @@ public final class VoteDurability implements AutoCloseable {
             RaftGroupId group =
                 ProtoUtils.toRaftGroupId(request.getServerRequest().getRaftGroupId());
             RaftGroupMemberId id = RaftGroupMemberId.valueOf(peer, group);
-            MEMBERS.getOrDefault(id, Set.of()).forEach(VoteDurability::sync);
+            MEMBERS.getOrDefault(id, Set.of()).forEach(votes -> votes.syncVote(request));
           }
           return true;
         });
@@ -72,25 +73,52 @@ public final class VoteDurability implements AutoCloseable {
     MEMBERS.computeIfAbsent(id, any -> ConcurrentHashMap.newKeySet()).add(this);
   }
 
+  /// Call before sending `request`, or a reply that grants it. As [#sync], and also throws unless
+  /// the file has the vote: two of Ratis' threads may write the file at once, and the older content
+  /// may win (RATIS-2761). A pre-vote promises nothing, and is not stored.
+  public void syncVote(RequestVoteRequestProto request) {
+    StoredVote.Metadata stored = syncMetadata();
+    long term = request.getCandidateTerm();
+    String candidate = request.getServerRequest().getRequestorId().toStringUtf8();
+    if (!request.getPreVote() && !stored.covers(term, candidate)) {
+      throw new IllegalStateException(
+          "the vote is withheld: %s does not have the vote for %s in term %d"
+              .formatted(directory.resolve(RaftDirectory.METADATA), candidate, term));
+    }
+  }
+
   /// Fsyncs the directory; a vote that cannot be made durable must not be sent.
   public void sync() {
+    var _ = syncMetadata();
+  }
+
+  private StoredVote.Metadata syncMetadata() {
     voting.run();
     if (!Files.isDirectory(directory)) {
-      return; // Nothing was ever written, so there is no vote.
+      return StoredVote.Metadata.NONE; // Nothing was ever written, so there is no vote.
     }
     try {
       // Read first: a later write may not be durable yet.
-      Path metadata = directory.resolve(RaftDirectory.METADATA);
-      StoredVote ballot = Files.exists(metadata) ? StoredVote.read(metadata) : StoredVote.NONE;
+      StoredVote.Metadata stored = readMetadata();
       DurableFile.sync(directory);
-      mark.ballot(ballot);
+      mark.ballot(stored.vote());
       syncs.incrementAndGet();
+      return stored;
     } catch (ClosedByInterruptException e) {
       // Ratis cancels requests once it has enough answers; the disk is fine.
       throw new UncheckedIOException("cancelled: the vote is withheld", e);
     } catch (IOException e) {
       failure.accept(e);
       throw new UncheckedIOException("cannot fsync " + directory + ": the vote is withheld", e);
+    }
+  }
+
+  private StoredVote.Metadata readMetadata() throws IOException {
+    try {
+      return StoredVote.readMetadata(directory.resolve(RaftDirectory.METADATA));
+    } catch (RaftStorageException missingOrIncomplete) {
+      // The file is empty for a moment while two threads write it; the disk is fine.
+      return StoredVote.Metadata.NONE;
     }
   }
 

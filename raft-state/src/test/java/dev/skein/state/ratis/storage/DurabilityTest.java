@@ -37,7 +37,8 @@ final class DurabilityTest {
     try (DurabilityMark mark = DurabilityMark.open(directory.resolve("mark"), _ -> {});
         VoteDurability own = new VoteDurability(candidate, directory, mark, _ -> {}, () -> {});
         VoteDurability other = new VoteDurability(member(), directory, mark, _ -> {}, () -> {})) {
-      RequestVoteRequestProto.Builder request = RequestVoteRequestProto.newBuilder();
+      RequestVoteRequestProto.Builder request =
+          RequestVoteRequestProto.newBuilder().setPreVote(true);
       request
           .getServerRequestBuilder()
           .setRaftGroupId(ProtoUtils.toRaftGroupIdProtoBuilder(candidate.getGroupId()));

@@ -226,17 +226,12 @@ final class RaftHealthWatch implements AutoCloseable {
     }
     String id = successor.get().member().id();
     LOG.warn("the disk has stored nothing for {}: leadership goes to {}", hang, id);
-    // A call to a server with a hanging disk may itself hang.
-    Thread.ofVirtual()
-        .name("raft-hand-over")
-        .start(() -> {
-          var _ =
-              membership
-                  .transfer(id, timing.proposal())
-                  .exceptionally(failure -> {
-                    LOG.warn("handing over to {}: {}", id, failure.getMessage());
-                    return null;
-                  });
-        });
+    var _ =
+        membership
+            .transfer(id, timing.proposal())
+            .exceptionally(failure -> {
+              LOG.warn("handing over to {}: {}", id, failure.getMessage());
+              return null;
+            });
   }
 }

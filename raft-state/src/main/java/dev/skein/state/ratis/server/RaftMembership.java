@@ -171,8 +171,12 @@ public final class RaftMembership {
             within.toMillis());
     long term = division.getInfo().getCurrentTerm();
     countHandOvers(1);
+    // Despite its name, Ratis' method blocks while another thread holds the member's lock.
     CompletableFuture<RaftClientReply> reply =
-        submit(() -> server.transferLeadershipAsync(request));
+        CompletableFuture.completedFuture(request)
+            .thenComposeAsync(
+                _ -> submit(() -> server.transferLeadershipAsync(request)),
+                Thread.ofVirtual().name("raft-hand-over")::start);
     // Ratis may begin the hand-over only after the deadline.
     var _ = reply.whenComplete((_, _) -> countHandOvers(0));
     CompletableFuture<RaftClientReply> bounded =

@@ -82,9 +82,14 @@ public final class TestCluster implements AutoCloseable {
       return System.nanoTime() + skippedNanos.get();
     }
 
+    /// Moves the member's clock forward.
+    public void advance(Duration time) {
+      skippedNanos.addAndGet(time.toNanos());
+    }
+
     /// Moves the member's clock forward, and waits until its watch has seen that or has failed it.
     public void skip(Duration time) {
-      skippedNanos.addAndGet(time.toNanos());
+      advance(time);
       var before = looks.get();
       await("the watch", () -> looks.get() > before + 9 || !failures.isEmpty());
     }

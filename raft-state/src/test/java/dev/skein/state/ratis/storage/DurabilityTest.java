@@ -1,6 +1,7 @@
 package dev.skein.state.ratis.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.state.ratis.TestCluster;
@@ -19,8 +20,11 @@ import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.util.CodeInjectionForTesting;
 import org.apache.ratis.util.ProtoUtils;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Votes and snapshot receipts on a failing disk.
 final class DurabilityTest {
@@ -47,6 +51,47 @@ final class DurabilityTest {
       assertThat(own.syncs()).isEqualTo(1);
       assertThat(other.syncs()).isZero();
     }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "'term=3;votedFor=m1', true",
+    "'term=4;votedFor=', true",
+    "'term=3;votedFor=m2', false",
+    "'term=3;votedFor=', false",
+    "'term=2;votedFor=m1', false",
+    "'', false"
+  })
+  void aRequestForVotesIsWithheldUnlessTheFileHasTheVote(
+      String stored, boolean isSent, @TempDir Path directory) throws IOException {
+    List<IOException> failures = new ArrayList<>();
+    RaftGroupMemberId candidate = member();
+    Files.writeString(directory.resolve("raft-meta"), stored.replace(';', '\n'));
+    RequestVoteRequestProto.Builder request =
+        RequestVoteRequestProto.newBuilder().setCandidateTerm(3);
+    request
+        .getServerRequestBuilder()
+        .setRequestorId(candidate.getPeerId().toByteString())
+        .setRaftGroupId(ProtoUtils.toRaftGroupIdProtoBuilder(candidate.getGroupId()));
+    ThrowingCallable send =
+        () ->
+            CodeInjectionForTesting.execute(
+                GrpcServicesImpl.GRPC_SEND_SERVER_REQUEST,
+                candidate.getPeerId(),
+                null,
+                request.build());
+    try (DurabilityMark mark = DurabilityMark.open(directory.resolve("mark"), failures::add);
+        VoteDurability _ =
+            new VoteDurability(candidate, directory, mark, failures::add, () -> {})) {
+      if (isSent) {
+        assertThatCode(send).doesNotThrowAnyException();
+      } else {
+        assertThatThrownBy(send).hasMessageContaining("does not have the vote for m1 in term 3");
+      }
+      request.setPreVote(true);
+      assertThatCode(send).doesNotThrowAnyException();
+    }
+    assertThat(failures).isEmpty();
   }
 
   @Test

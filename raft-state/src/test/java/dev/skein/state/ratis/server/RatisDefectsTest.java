@@ -3,7 +3,9 @@ package dev.skein.state.ratis.server;
 import static dev.skein.state.ratis.TestCluster.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
+import dev.skein.state.ratis.TestCluster;
 import dev.skein.state.ratis.server.PlainRatis.Gate;
 import java.io.IOException;
 import java.lang.reflect.Field;
@@ -172,9 +174,13 @@ final class RatisDefectsTest {
       var _ = get(write(leader));
       awaitIdle(leader, "m2");
       LogAppender stopped = RatisFaults.removeAppender(leader, "m2");
-      stopped.getFollower().setNextIndex(1);
       LogAppender racing =
           new GrpcLogAppender(leader, stopped.getLeaderState(), stopped.getFollower()) {
+            @Override
+            public long getHeartbeatWaitTimeMs() {
+              return TestCluster.PATIENCE.toMillis();
+            }
+
             @Override
             public TermIndex getPrevious(long nextIndex) {
               getFollower().updateNextIndex(2);
@@ -182,8 +188,14 @@ final class RatisDefectsTest {
             }
           };
 
-      assertThatThrownBy(() -> racing.newAppendEntriesRequest(0, false))
-          .hasMessageContaining("but firstIndex = 2");
+      // A late reply to the stopped appender may also move the index, and spoil one attempt.
+      await(
+          "the appender's exception",
+          () -> {
+            racing.getFollower().setNextIndex(1);
+            Throwable thrown = catchThrowable(() -> racing.newAppendEntriesRequest(0, false));
+            return String.valueOf(thrown).contains("but firstIndex = 2");
+          });
     }
   }
 

@@ -19,6 +19,19 @@ public final class RaftLimits {
   /// Most entries that Ratis writes between two syncs of the log. All releases use this value.
   public static final int UNSYNCED_ENTRIES_MAX = 128;
 
+  /// Most entries in one request to a follower.
+  public static final int REQUEST_ENTRIES_MAX = 1024;
+
+  /// A follower takes no further request while more entries than this wait for its disk. With two
+  /// more requests, they still fit into Ratis' queue of 4,096.
+  public static final int FOLLOWER_BACKLOG_ENTRIES_MAX = 1536;
+
+  /// The same limit in bytes. Ratis' queue holds 64 MB.
+  public static final int FOLLOWER_BACKLOG_BYTES_MAX = 16 * 1024 * 1024;
+
+  /// After this long, that request fails, and the leader sends it again.
+  public static final Duration FOLLOWER_BACKLOG_WAIT = Duration.ofMinutes(1);
+
   /// Proposals waiting or in flight.
   public static final int PROPOSALS_MAX = 16_384;
 

@@ -3,16 +3,14 @@ package dev.skein.state.ratis.server;
 import dev.skein.state.ratis.RaftLimits;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;
-import org.apache.ratis.conf.Parameters;
-import org.apache.ratis.grpc.GrpcFactory;
 import org.apache.ratis.grpc.server.GrpcLogAppender;
-import org.apache.ratis.rpc.RpcFactory;
-import org.apache.ratis.rpc.RpcType;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
-import org.apache.ratis.server.leader.LogAppender;
+import org.apache.ratis.server.raftlog.RaftLogIOException;
 import org.apache.ratis.util.Timestamp;
+import org.jspecify.annotations.Nullable;
 
 /// Sends the heartbeats of all idle followers at the same ticks, and sleeps through their answers.
 /// Most of a heartbeat's cost is waking a processor and filling its caches, which the followers
@@ -22,26 +20,7 @@ final class AlignedAppender extends GrpcLogAppender {
   private static final Timestamp FIRST_TICK = Timestamp.currentTime();
   private static final long MILLISECOND = TimeUnit.MILLISECONDS.toNanos(1);
 
-  /// Ratis' gRPC transport with these appenders. Ratis creates it by its name.
-  public static final class Transport implements RpcType {
-    @Override
-    public String name() {
-      return Transport.class.getName();
-    }
-
-    @Override
-    public RpcFactory newFactory(Parameters parameters) {
-      return new GrpcFactory(parameters) {
-        @Override
-        public LogAppender newLogAppender(
-            RaftServer.Division server, LeaderState leader, FollowerInfo follower) {
-          return new AlignedAppender(server, leader, follower);
-        }
-      };
-    }
-  }
-
-  private AlignedAppender(RaftServer.Division server, LeaderState leader, FollowerInfo follower) {
+  AlignedAppender(RaftServer.Division server, LeaderState leader, FollowerInfo follower) {
     super(server, leader, follower);
   }
 
@@ -58,6 +37,17 @@ final class AlignedAppender extends GrpcLogAppender {
         RatisInternals.stepDown(getServer(), "replication to " + getFollowerId() + " has failed");
       }
     }
+  }
+
+  /// While a slow follower's window of requests is full, Ratis answers each reply to a heartbeat
+  /// with another heartbeat, which keeps a core busy on both sides. So none is sent before it is
+  /// due.
+  @Override
+  public @Nullable AppendEntriesRequestProto newAppendEntriesRequest(long callId, boolean heartbeat)
+      throws RaftLogIOException {
+    return heartbeat && hasPendingDataRequests() && getHeartbeatWaitTimeMs() > 0
+        ? null
+        : super.newAppendEntriesRequest(callId, heartbeat);
   }
 
   @Override

@@ -6,6 +6,7 @@ import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.util.AwaitForSignal;
@@ -16,8 +17,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The parts of Ratis that we call although they are not public. Raft's safety depends on none of
-/// them. A version of Ratis that lacks one fails at a member's start.
+/// The parts of Ratis that we call although they are not public. A version of Ratis that lacks one
+/// fails at a member's start.
 public final class RatisInternals {
   private static final Logger LOG = LoggerFactory.getLogger(RatisInternals.class);
   private static final String IMPL = "org.apache.ratis.server.impl.";
@@ -33,8 +34,15 @@ public final class RatisInternals {
   private static final Field ELECTION = field(IMPL + "RoleInfo", "leaderElection");
   private static final Field CACHE_EVICTION =
       field("org.apache.ratis.server.raftlog.segmented.SegmentedRaftLog", "cacheEviction");
+  private static final Method TRUNCATED =
+      method("RaftServerImpl", "notifyTruncatedLogEntry", LogEntryProto.class);
 
   private RatisInternals() {}
+
+  /// Drops the configuration and the transaction that Ratis keeps for an entry that is removed.
+  static void forgetEntry(RaftServer.Division member, LogEntryProto entry) {
+    call(TRUNCATED, member, entry);
+  }
 
   /// The caller holds the lock of `member`.
   static void forgetLeader(RaftServer.Division member, String reason)
@@ -127,9 +135,10 @@ public final class RatisInternals {
     }
   }
 
-  private static @Nullable Object call(Method method, RaftServer.Division member) {
+  private static @Nullable Object call(
+      Method method, RaftServer.Division member, Object... arguments) {
     try {
-      return method.invoke(member);
+      return method.invoke(member, arguments);
     } catch (ReflectiveOperationException e) {
       throw new IllegalStateException("cannot call " + method, e);
     }

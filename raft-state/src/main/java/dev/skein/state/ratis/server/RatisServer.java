@@ -48,6 +48,7 @@ public final class RatisServer implements AutoCloseable {
   private final TermService terms;
   private final DurabilityMark mark;
   private final VoteDurability votes;
+  private final FollowerGuard follower;
   private final FastFailover failover;
   private final @Nullable RaftAcceptor acceptor;
   private final AtomicLong reconnections = new AtomicLong();
@@ -79,7 +80,10 @@ public final class RatisServer implements AutoCloseable {
     mark = DurabilityMark.open(directory.mark(), failure);
     RaftGroupMemberId member =
         RaftGroupMemberId.valueOf(self, RaftGroupId.valueOf(directory.groupId()));
-    votes = new VoteDurability(member, directory.current(), mark, failure, electing);
+    follower = new FollowerGuard(() -> division, config.timing().electionMin());
+    votes =
+        new VoteDurability(
+            member, directory.current(), mark, failure, electing, follower::awaitSettledLog);
     failover =
         new FastFailover(() -> division, this::reconnect, config.timing(), FastFailover::probe);
     acceptor =
@@ -109,7 +113,7 @@ public final class RatisServer implements AutoCloseable {
               .setOption(RaftStorage.StartupOption.RECOVER)
               .setStateMachineRegistry(any -> machine)
               .setProperties(RatisSettings.properties(config, directory))
-              .setParameters(RatisSettings.parameters(config, services))
+              .setParameters(RatisSettings.parameters(config, services, follower))
               .build();
       server = built;
       built.start();

@@ -43,15 +43,17 @@ final class RatisSettings {
     GrpcConfigKeys.Client.setPort(p, config.self().port());
     GrpcConfigKeys.Admin.setHost(p, config.listenHost());
     GrpcConfigKeys.Admin.setPort(p, config.self().port());
-    RaftConfigKeys.Rpc.setType(p, new AlignedAppender.Transport());
+    RaftConfigKeys.Rpc.setType(p, new RatisTransport());
     elections(p, config.timing());
     log(p);
     resources(p);
     return p;
   }
 
-  static Parameters parameters(RaftConfig config, GrpcServices.Customizer services) {
+  static Parameters parameters(
+      RaftConfig config, GrpcServices.Customizer services, FollowerGuard guard) {
     Parameters parameters = new Parameters();
+    RatisTransport.setGuard(parameters, guard);
     GrpcConfigKeys.Server.setServicesCustomizer(parameters, services);
     GrpcTlsConfig tls = tls(config.tls());
     if (tls != null) {
@@ -105,12 +107,16 @@ final class RatisSettings {
     // store.
     p.set(RaftServerConfigKeys.Log.LOG_METADATA_ENABLED_KEY, "false"); // Saves an entry per commit.
     p.set(RaftServerConfigKeys.Log.CORRUPTION_POLICY_KEY, "EXCEPTION");
+    // That queue hides entries from votes, and drops a request that begins like a queued one.
+    // Without it, Ratis acknowledges before the flush, which FollowerGuard prevents.
+    p.set(RaftServerConfigKeys.Log.APPEND_ENTRIES_COMPOSE_ENABLED_KEY, "false");
     // The default, but RaftLogCheck relies on it.
     RaftServerConfigKeys.Log.setForceSyncNum(p, RaftLimits.UNSYNCED_ENTRIES_MAX);
     // Ratis keeps the open segment and the cached ones on the heap. An entry may exceed a segment.
     p.set(RaftServerConfigKeys.Log.SEGMENT_SIZE_MAX_KEY, "512KB");
     p.set(RaftServerConfigKeys.Log.PREALLOCATED_SIZE_KEY, "512KB");
     p.set(RaftServerConfigKeys.Log.Appender.BUFFER_BYTE_LIMIT_KEY, "2MB");
+    RaftServerConfigKeys.Log.Appender.setBufferElementLimit(p, RaftLimits.REQUEST_ENTRIES_MAX);
     // Always resident. At least the append limit and 8 bytes.
     p.set(RaftServerConfigKeys.Log.WRITE_BUFFER_SIZE_KEY, "2049KB");
     p.set(RaftServerConfigKeys.Log.SEGMENT_CACHE_NUM_MAX_KEY, "1");

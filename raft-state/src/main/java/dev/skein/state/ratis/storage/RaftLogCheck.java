@@ -101,7 +101,18 @@ public final class RaftLogCheck {
     if (!check.repairs.isEmpty() || !check.remains.isEmpty()) {
       check.repair(sealer);
     }
+    syncOpenSegment(directory.current());
     return contents;
+  }
+
+  /// Ratis counts all entries that it finds as flushed, and acknowledges them. But a killed process
+  /// may have left its last ones in the page cache.
+  private static void syncOpenSegment(Path current) throws IOException {
+    for (Segment segment : segments(current)) {
+      if (segment.open()) {
+        DurableFile.sync(segment.file);
+      }
+    }
   }
 
   /// Reads the complete entries after `index`, in order, up to the first damaged one. Changes

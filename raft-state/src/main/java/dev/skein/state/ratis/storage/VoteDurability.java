@@ -42,7 +42,12 @@ public final class VoteDurability implements AutoCloseable {
             RaftGroupId group =
                 ProtoUtils.toRaftGroupId(request.getServerRequest().getRaftGroupId());
             RaftGroupMemberId id = RaftGroupMemberId.valueOf(peer, group);
-            MEMBERS.getOrDefault(id, Set.of()).forEach(votes -> votes.syncVote(request));
+            MEMBERS
+                .getOrDefault(id, Set.of())
+                .forEach(votes -> {
+                  votes.standing.run();
+                  votes.syncVote(request);
+                });
           }
           return true;
         });
@@ -53,23 +58,27 @@ public final class VoteDurability implements AutoCloseable {
   private final DurabilityMark mark;
   private final Consumer<IOException> failure;
   private final Runnable voting;
+  private final Runnable standing;
   private final AtomicLong syncs = new AtomicLong();
 
   /// @param directory Ratis' directory with the metadata file
   /// @param mark records each durable vote
   /// @param failure stops the node: a second fsync would succeed without having stored anything
   /// @param voting called whenever this member asks for a vote or answers; must not block
+  /// @param standing called before this member asks for a vote; throws to withhold the request
   public VoteDurability(
       RaftGroupMemberId id,
       Path directory,
       DurabilityMark mark,
       Consumer<IOException> failure,
-      Runnable voting) {
+      Runnable voting,
+      Runnable standing) {
     this.id = id;
     this.directory = directory;
     this.mark = mark;
     this.failure = failure;
     this.voting = voting;
+    this.standing = standing;
     MEMBERS.computeIfAbsent(id, any -> ConcurrentHashMap.newKeySet()).add(this);
   }
 

@@ -39,8 +39,10 @@ final class DurabilityTest {
   void aRequestForVotesSyncsOnlyTheMemberOfItsGroup(@TempDir Path directory) throws IOException {
     RaftGroupMemberId candidate = member();
     try (DurabilityMark mark = DurabilityMark.open(directory.resolve("mark"), _ -> {});
-        VoteDurability own = new VoteDurability(candidate, directory, mark, _ -> {}, () -> {});
-        VoteDurability other = new VoteDurability(member(), directory, mark, _ -> {}, () -> {})) {
+        VoteDurability own =
+            new VoteDurability(candidate, directory, mark, _ -> {}, () -> {}, () -> {});
+        VoteDurability other =
+            new VoteDurability(member(), directory, mark, _ -> {}, () -> {}, () -> {})) {
       RequestVoteRequestProto.Builder request =
           RequestVoteRequestProto.newBuilder().setPreVote(true);
       request
@@ -82,7 +84,7 @@ final class DurabilityTest {
                 request.build());
     try (DurabilityMark mark = DurabilityMark.open(directory.resolve("mark"), failures::add);
         VoteDurability _ =
-            new VoteDurability(candidate, directory, mark, failures::add, () -> {})) {
+            new VoteDurability(candidate, directory, mark, failures::add, () -> {}, () -> {})) {
       if (isSent) {
         assertThatCode(send).doesNotThrowAnyException();
       } else {
@@ -100,7 +102,7 @@ final class DurabilityTest {
     List<IOException> failures = new ArrayList<>();
     try (DurabilityMark mark = DurabilityMark.open(elsewhere.resolve("mark"), failures::add);
         VoteDurability votes =
-            new VoteDurability(member(), UNSYNCED, mark, failures::add, () -> {})) {
+            new VoteDurability(member(), UNSYNCED, mark, failures::add, () -> {}, () -> {})) {
       assertThatThrownBy(votes::sync)
           .isInstanceOf(UncheckedIOException.class)
           .hasMessageContaining("the vote is withheld");
@@ -117,7 +119,7 @@ final class DurabilityTest {
     Path noted = directory.resolve("mark");
     try (DurabilityMark mark = DurabilityMark.open(noted, failures::add);
         VoteDurability votes =
-            new VoteDurability(member(), directory, mark, failures::add, () -> {})) {
+            new VoteDurability(member(), directory, mark, failures::add, () -> {}, () -> {})) {
       Thread.currentThread().interrupt();
       assertThatThrownBy(votes::sync).hasMessageContaining("the vote is withheld");
       assertThat(Thread.interrupted()).isTrue();

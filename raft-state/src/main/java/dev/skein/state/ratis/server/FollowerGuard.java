@@ -44,8 +44,8 @@ final class FollowerGuard {
   private final ReentrantLock changing = new ReentrantLock();
 
   /// The last truncation that was queued. Until it has run, the flush index counts the entries that
-  /// it removes. Guarded by `changing`.
-  private CompletableFuture<?> truncation = CompletableFuture.completedFuture(null);
+  /// it removes. Set under `changing`.
+  private volatile CompletableFuture<?> truncation = CompletableFuture.completedFuture(null);
 
   /// @param division of this member, null before it has started
   /// @param patience the longest wait for another request or for the disk; the leader then retries
@@ -61,7 +61,7 @@ final class FollowerGuard {
         // Without a previous entry, Ratis takes one entry more for matching than it was sent.
         received.hasPreviousLog() ? received : withoutCommit(received);
     if (request.getEntriesCount() == 0) {
-      return heartbeat(member, request);
+      return heartbeat(member, request).thenApply(reply -> withMatchIndex(member, request, reply));
     }
     follow(member, request.getServerRequest(), request.getLeaderTerm());
     awaitSpaceInQueue(member.getRaftLog());
@@ -88,6 +88,22 @@ final class FollowerGuard {
     } finally {
       changing.unlock();
     }
+  }
+
+  /// Acknowledges a heartbeat's previous entry if that is stored. A leader does not send an entry
+  /// again whose acknowledgement was lost, and a new leader would wait for its first one for ever.
+  private AppendEntriesReplyProto withMatchIndex(
+      RaftServer.Division member,
+      AppendEntriesRequestProto heartbeat,
+      AppendEntriesReplyProto reply) {
+    long previous = heartbeat.getPreviousLog().getIndex();
+    boolean isStored =
+        reply.getResult() == AppendResult.SUCCESS
+            && heartbeat.hasPreviousLog()
+            && isTruncated()
+            && member.getRaftLog().getFlushIndex() >= previous
+            && isInTerm(member, heartbeat.getLeaderTerm());
+    return isStored ? reply.toBuilder().setMatchIndex(previous).build() : reply;
   }
 
   /// If its queue of writes is full, Ratis waits while it holds the log's lock, which all its

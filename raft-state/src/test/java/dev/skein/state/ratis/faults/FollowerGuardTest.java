@@ -94,6 +94,21 @@ final class FollowerGuardTest {
   }
 
   @Test
+  void aHeartbeatMakesUpForALostAcknowledgement(@TempDir Path root) throws Exception {
+    run(
+        root,
+        () -> {
+          stallAtEntry3();
+          assertThat(get(leaders.append(1, 0, at(1, 3))).getMatchIndex()).isNegative();
+          follower.disk.logStalled = false;
+          await("the flush", () -> log().getFlushIndex() == 3);
+
+          assertThat(get(leaders.append(1, 0, at(2, 3))).getMatchIndex()).isNegative();
+          requireDurable(leaders.append(1, 0, at(1, 3)), at(1, 3));
+        });
+  }
+
+  @Test
   void aNewLeadersEntryReplacesOneThatWaitsForTheDisk(@TempDir Path root) throws Exception {
     run(
         root,
@@ -119,7 +134,7 @@ final class FollowerGuardTest {
           queueTruncationAtEntry1();
 
           var again = leaders.append(2, 1, at(1, 0), leaders.write(2, 1));
-          get(leaders.append(2, 1, at(2, 1)));
+          assertThat(get(leaders.append(2, 1, at(2, 1))).getMatchIndex()).isNegative();
 
           assertThat(giveChance(again)).as("acknowledged before the truncation").isFalse();
           assertThat(node().appliedIndex()).isZero();

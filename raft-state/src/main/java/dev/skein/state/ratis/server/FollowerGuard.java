@@ -57,9 +57,27 @@ final class FollowerGuard {
   CompletableFuture<AppendEntriesReplyProto> append(AppendEntriesRequestProto received)
       throws IOException {
     RaftServer.Division member = member();
+    // Without a previous entry, Ratis takes one entry more for matching than it was sent.
     AppendEntriesRequestProto request =
-        // Without a previous entry, Ratis takes one entry more for matching than it was sent.
         received.hasPreviousLog() ? received : withoutCommit(received);
+    if (isInConfiguration(member)) {
+      return append(member, request);
+    }
+    // The leader starts a new member's election timer before it sends the configuration with that
+    // member. If the timer ran out in between, the member would conclude that it was removed.
+    var reply = append(member, request.toBuilder().setInitializing(true).build());
+    if (isInConfiguration(member) && !request.getInitializing()) {
+      var _ = deliver(member, withoutCommit(request).toBuilder().clearEntries().build());
+    }
+    return reply;
+  }
+
+  private static boolean isInConfiguration(RaftServer.Division member) {
+    return member.getRaftConf().getPeer(member.getId()) != null;
+  }
+
+  private CompletableFuture<AppendEntriesReplyProto> append(
+      RaftServer.Division member, AppendEntriesRequestProto request) throws IOException {
     if (request.getEntriesCount() == 0) {
       return heartbeat(member, request).thenApply(reply -> withMatchIndex(member, request, reply));
     }

@@ -322,6 +322,28 @@ final class FollowerGuardTest {
         });
   }
 
+  @Test
+  void aNewMemberThatLosesItsLeaderWaitsForItsConfiguration(@TempDir Path root) throws Exception {
+    var timing = new RaftTiming(CHANCE.dividedBy(4), CHANCE.dividedBy(2), PATIENCE, PATIENCE);
+    try (var cluster = new Cluster(root, 3, timing, new Random(0));
+        var member = new Member("f", cluster.group);
+        var others = new ScriptedLeaders(member, cluster.group)) {
+      follower = member;
+      member.start(List.of());
+      others.group = node().server().division().getMemberId().getGroupId();
+      LogEntryProto.Builder withoutIt = others.configuration(1, 0).toBuilder();
+      withoutIt.getConfigurationEntryBuilder().removePeers(0);
+      get(others.append(1, 0, null, withoutIt.build()));
+
+      assertThat(Wait.upTo(CHANCE.multipliedBy(4)).until(() -> member.isRemoved))
+          .as("took itself for removed")
+          .isFalse();
+
+      get(others.append(1, 0, at(1, 0), others.configuration(1, 1)));
+      assertThat(get(others.requestVote(2, at(1, 1))).getServerReply().getSuccess()).isTrue();
+    }
+  }
+
   private void run(Path root, Script script) throws Exception {
     RatisLogging.quiet();
     // The follower must not stand for election between a script's requests.

@@ -22,6 +22,10 @@ public final class FeatureLevels {
   /// This program's level.
   public static final int PROGRAM = Feature.getDescriptor().getValues().getLast().getNumber();
 
+  /// The level of the previous release. Older nodes are refused, and older state is migrated before
+  /// anything else uses it, so no other code checks for this level or a lower one.
+  public static final int OLDEST_PEER = 13;
+
   private static final int BASE = Feature.FEATURE_BASE_VALUE;
 
   private FeatureLevels() {}

@@ -8,7 +8,7 @@ import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.model.cluster.KeptDefaults;
+import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.model.network.Ports;
 import dev.skein.model.route.RouteCheck;
 import dev.skein.proto.v1.AppProtocol;
@@ -77,7 +77,7 @@ final class PortOptionRules {
         given.getEndpointSpec().getPortsList().stream()
             .filter(port -> ServicePorts.isOnAllAddresses(port))
             .anyMatch(port -> !before.contains(port));
-    return isAdded && KeptDefaults.hasFirst(state.cluster(), service)
+    return isAdded && OldDefaults.isFromFirstRelease(state.cluster(), service)
         ? List.of(
             ("service %s comes from Skein's first release, so its ports answer only at each node's"
                     + " advertised address; to open them on all addresses, create the service anew")

@@ -18,7 +18,7 @@ import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.singleton.state.LeaseHolders;
 import dev.skein.manager.volume.state.Replicas;
-import dev.skein.model.cluster.KeptDefaults;
+import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
@@ -226,7 +226,7 @@ public final class RestartPlanner implements Planner {
                   .setRestarts(restarts)
                   .setRestartStreak(streak);
           if (task.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN
-              && KeptDefaults.hasFirst(state.cluster(), service.service())) {
+              && OldDefaults.isFromFirstRelease(state.cluster(), service.service())) {
             replacement.setRestartWindowStart(RestartDecision.windowStart(task, policy));
           }
           if (!delay.isZero()) {

@@ -13,7 +13,7 @@ import dev.skein.manager.session.feed.TableHistory;
 import dev.skein.manager.session.network.LostTasks;
 import dev.skein.model.access.ApiToken;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.cluster.KeptDefaults;
+import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.model.network.Ports;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.route.OlderProxies;
@@ -290,7 +290,7 @@ final class MeshTable {
       formerTargets.put(revision.getVersion(), RoutePorts.formerTargets(service, revision));
     }
     mesh.setServiceName(service.getSpec().getName());
-    mesh.setAdvertisedOnly(KeptDefaults.hasFirst(state.cluster(), service));
+    mesh.setAdvertisedOnly(OldDefaults.isFromFirstRelease(state.cluster(), service));
     if (Defaults.scalesToZero(service.getSpec()) && !service.getStopped()) {
       mesh.setHoldTime(Times.proto(Defaults.AUTOSCALE_HOLD));
     }

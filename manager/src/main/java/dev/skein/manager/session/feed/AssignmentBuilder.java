@@ -7,7 +7,7 @@ import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.cluster.KeptDefaults;
+import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
@@ -63,7 +63,7 @@ public final class AssignmentBuilder {
     assigned
         .setServiceName(service.getSpec().getName())
         .setFreshDisk(KeptDisks.isExchanged(service))
-        .setAdvertisedOnly(KeptDefaults.hasFirst(state.cluster(), service));
+        .setAdvertisedOnly(OldDefaults.isFromFirstRelease(state.cluster(), service));
     if (SpecRevisions.isCurrent(service, task)) {
       assigned.setSpec(expanded(state, service, task, service.getSpec().getTaskTemplate()));
     } else {

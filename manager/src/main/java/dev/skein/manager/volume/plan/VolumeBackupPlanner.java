@@ -11,7 +11,7 @@ import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.cluster.KeptDefaults;
+import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.BackupSettings;
@@ -150,8 +150,8 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
             .putAllOutside(group.outside(state))
             .setBackup(config.toBuilder().setConsistency(consistency));
     var users = VolumeBackupStates.users(state, group);
-    if (needsFormerLimit(state.cluster(), users)) {
-      job.setBackup(BackupSettings.withFormerLimit(job.getBackup()));
+    if (users.stream().anyMatch(user -> OldDefaults.hasLongPauseLimit(state.cluster(), user))) {
+      job.setBackup(OldDefaults.withLongPauseLimit(job.getBackup()));
     }
     var settings =
         users.stream()
@@ -173,12 +173,5 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
           .setConsistency(consistency);
     }
     return job;
-  }
-
-  /// While the whole cluster has the former defaults, the node applies the limit by itself. A
-  /// volume that no service uses may be as old as the cluster.
-  private static boolean needsFormerLimit(@Nullable Cluster cluster, List<Service> users) {
-    var oldest = users.stream().mapToInt(user -> KeptDefaults.of(cluster, user)).min();
-    return oldest.orElse(KeptDefaults.ofOldest(cluster)) < KeptDefaults.ofNew(cluster);
   }
 }

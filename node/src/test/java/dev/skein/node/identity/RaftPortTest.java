@@ -100,7 +100,7 @@ final class RaftPortTest {
     var method =
         MethodDescriptor.<StringValue, Int64Value>newBuilder()
             .setType(MethodDescriptor.MethodType.UNARY)
-            .setFullMethodName("skein.raft.Terms/Term")
+            .setFullMethodName("skein.raft.Terms/Terms")
             .setRequestMarshaller(ProtoUtils.marshaller(StringValue.getDefaultInstance()))
             .setResponseMarshaller(ProtoUtils.marshaller(Int64Value.getDefaultInstance()))
             .build();

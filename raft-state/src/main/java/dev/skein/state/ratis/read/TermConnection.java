@@ -27,8 +27,6 @@ final class TermConnection implements AutoCloseable {
   private final LongSupplier nanoTime;
   // Time of the last answer, at first of the connection.
   private volatile long heardNanos;
-  // Whether the member's release has only TermService.TERM.
-  private volatile boolean older;
   // Guarded by this.
   private @Nullable Call current;
 
@@ -51,7 +49,7 @@ final class TermConnection implements AutoCloseable {
   synchronized CompletableFuture<Long> ask() {
     CompletableFuture<Long> term = new CompletableFuture<>();
     if (current == null || current.ended) {
-      current = new Call(older);
+      current = new Call();
     }
     current.ask(term);
     return term.orTimeout(RaftLimits.TERM_ANSWER.toMillis(), TimeUnit.MILLISECONDS);
@@ -68,24 +66,18 @@ final class TermConnection implements AutoCloseable {
   }
 
   private final class Call extends ClientCall.Listener<Int64Value> {
-    private final boolean single;
     // A question that has timed out keeps its place until its answer comes. One that is added while
     // the call ends can only time out.
     private final Queue<CompletableFuture<Long>> unanswered =
         new ArrayBlockingQueue<>(RaftLimits.UNANSWERED_MAX);
-    private final ClientCall<StringValue, Int64Value> call;
+    private final ClientCall<StringValue, Int64Value> call =
+        channel.newCall(TermService.TERMS, CallOptions.DEFAULT);
     // Guarded by the connection.
     private boolean started;
     private volatile boolean ended;
 
-    /// @param single whether it takes only one question
-    Call(boolean single) {
-      this.single = single;
-      call = channel.newCall(single ? TermService.TERM : TermService.TERMS, CallOptions.DEFAULT);
-    }
-
     void ask(CompletableFuture<Long> term) {
-      if ((single && started) || !unanswered.offer(term)) {
+      if (!unanswered.offer(term)) {
         term.completeExceptionally(new IllegalStateException(member + " has too many questions"));
         return;
       }
@@ -95,23 +87,17 @@ final class TermConnection implements AutoCloseable {
         call.request(1);
       }
       call.sendMessage(StringValue.of(member.id()));
-      if (single) {
-        call.halfClose();
-      }
     }
 
     @Override
     public void onMessage(Int64Value answer) {
       heardNanos = nanoTime.getAsLong();
-      ended = single;
       call.request(1);
       unanswered.remove().complete(answer.getValue());
     }
 
     @Override
     public void onClose(Status status, Metadata trailers) {
-      // After another failure the member may be back with a newer release.
-      older = status.getCode() == Status.Code.UNIMPLEMENTED || (single && status.isOk());
       ended = true;
       unanswered.forEach(term -> term.completeExceptionally(status.asRuntimeException()));
     }

@@ -30,10 +30,13 @@ public final class TermService implements ReadIndex.Peers, AutoCloseable {
 
   /// Any number of questions, each answered in turn. A question names the member it is for: another
   /// member at its address must not answer.
-  static final MethodDescriptor<StringValue, Int64Value> TERMS = method("Terms");
-
-  /// The same with one question, which is all that earlier releases ask and answer.
-  static final MethodDescriptor<StringValue, Int64Value> TERM = method("Term");
+  static final MethodDescriptor<StringValue, Int64Value> TERMS =
+      MethodDescriptor.<StringValue, Int64Value>newBuilder()
+          .setType(MethodDescriptor.MethodType.BIDI_STREAMING)
+          .setFullMethodName(MethodDescriptor.generateFullMethodName(NAME, "Terms"))
+          .setRequestMarshaller(ProtoUtils.marshaller(StringValue.getDefaultInstance()))
+          .setResponseMarshaller(ProtoUtils.marshaller(Int64Value.getDefaultInstance()))
+          .build();
 
   private final String self;
   private final Supplier<RaftServer.@Nullable Division> division;
@@ -60,23 +63,11 @@ public final class TermService implements ReadIndex.Peers, AutoCloseable {
     this.tls = tls == null ? null : GrpcUtil.buildSslContextForClient(tls);
   }
 
-  private static MethodDescriptor<StringValue, Int64Value> method(String name) {
-    return MethodDescriptor.<StringValue, Int64Value>newBuilder()
-        .setType(MethodDescriptor.MethodType.BIDI_STREAMING)
-        .setFullMethodName(MethodDescriptor.generateFullMethodName(NAME, name))
-        .setRequestMarshaller(ProtoUtils.marshaller(StringValue.getDefaultInstance()))
-        .setResponseMarshaller(ProtoUtils.marshaller(Int64Value.getDefaultInstance()))
-        .build();
-  }
-
   // ---- Answering
 
   /// Its calls never block.
   public ServerServiceDefinition definition() {
-    return ServerServiceDefinition.builder(NAME)
-        .addMethod(TERMS, this::answer)
-        .addMethod(TERM, this::answer)
-        .build();
+    return ServerServiceDefinition.builder(NAME).addMethod(TERMS, this::answer).build();
   }
 
   private ServerCall.Listener<StringValue> answer(

@@ -16,18 +16,16 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.apache.ratis.thirdparty.com.google.protobuf.Int64Value;
 import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
 import org.apache.ratis.thirdparty.io.grpc.Metadata;
-import org.apache.ratis.thirdparty.io.grpc.MethodDescriptor;
 import org.apache.ratis.thirdparty.io.grpc.Server;
 import org.apache.ratis.thirdparty.io.grpc.ServerCall;
 import org.apache.ratis.thirdparty.io.grpc.ServerCallHandler;
 import org.apache.ratis.thirdparty.io.grpc.ServerServiceDefinition;
 import org.apache.ratis.thirdparty.io.grpc.netty.NettyServerBuilder;
-import org.apache.ratis.thirdparty.io.grpc.stub.ServerCalls;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/// Asking a member that is frozen, or runs an earlier release.
+/// Asking a member that is frozen.
 final class TermConnectionTest {
   private @Nullable Server server;
 
@@ -38,15 +36,13 @@ final class TermConnectionTest {
     }
   }
 
-  private TermConnection connect(
-      MethodDescriptor<StringValue, Int64Value> method,
-      ServerCallHandler<StringValue, Int64Value> handler)
+  private TermConnection connect(ServerCallHandler<StringValue, Int64Value> handler)
       throws IOException {
     server =
         NettyServerBuilder.forAddress(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0))
             .addService(
                 ServerServiceDefinition.builder(TermService.NAME)
-                    .addMethod(method, handler)
+                    .addMethod(TermService.TERMS, handler)
                     .build())
             .build()
             .start();
@@ -74,7 +70,7 @@ final class TermConnectionTest {
             }
           };
         };
-    try (var connection = connect(TermService.TERMS, frozen)) {
+    try (var connection = connect(frozen)) {
       var first = connection.ask();
       for (var i = 1; i < RaftLimits.UNANSWERED_MAX; i++) {
         var _ = connection.ask();
@@ -89,20 +85,6 @@ final class TermConnectionTest {
       assertThat(heard).hasValueGreaterThan(RaftLimits.UNANSWERED_MAX);
     } finally {
       thawed.complete(null);
-    }
-  }
-
-  @Test
-  void aMemberOfAnEarlierReleaseGetsACallForEachQuestion() throws Exception {
-    var term = new AtomicLong();
-    var unary = TermService.TERM.toBuilder().setType(MethodDescriptor.MethodType.UNARY).build();
-    ServerCallHandler<StringValue, Int64Value> older =
-        ServerCalls.asyncUnaryCall((_, answer) -> {
-          answer.onNext(Int64Value.of(term.incrementAndGet()));
-          answer.onCompleted();
-        });
-    try (var connection = connect(unary, older)) {
-      TestCluster.await("a third answer", () -> ask(connection) >= 3);
     }
   }
 }

@@ -331,9 +331,6 @@ class TunnelAsRootTest {
     for (var damage :
         List.of(
             deleteRules(family),
-            // An earlier release has left this rule.
-            "ip %1$s rule add pref 99 nop protocol 83; ip %1$s rule delete pref 99"
-                .formatted(family),
             "ip " + family + " route flush table all protocol 83",
             "nft flush ruleset")) {
       try (var news = new NetworkChanges(host, NetworkChanges.ROUTING)) {

@@ -81,8 +81,7 @@ record MeshTunnel(Namespace host, List<TunnelPeer> peers, int port, int pathMtu)
       // Only if necessary: the kernel would announce it as a change.
       commands.add("address replace %s dev %s scope host".formatted(ADDRESS, LINK));
     }
-    var rules = rules(host);
-    var stale = marks(rules, true);
+    var stale = marks(rules(host));
     var forwarding = new ArrayList<String>();
     for (var peer : others()) {
       forwarding.add(
@@ -92,8 +91,6 @@ record MeshTunnel(Namespace host, List<TunnelPeer> peers, int port, int pathMtu)
         commands.add(rule("add", peer.mark()) + LASTING);
       }
     }
-    // Those of an earlier release come first in the kernel's list, so they are the ones that go.
-    marks(rules, false).forEach(mark -> commands.add(rule("delete", mark)));
     stale.forEach(mark -> commands.add(rule("delete", mark) + LASTING));
     host.ip(commands);
     route(others());
@@ -157,10 +154,10 @@ record MeshTunnel(Namespace host, List<TunnelPeer> peers, int port, int pathMtu)
     return host.run("ip", "-N", "-details", "rule");
   }
 
-  private static Set<Integer> marks(String rules, boolean lasting) {
+  private static Set<Integer> marks(String rules) {
     return RULE.matcher(rules)
         .results()
-        .filter(rule -> rule.group().strip().endsWith(" proto 2") == lasting)
+        .filter(rule -> rule.group().strip().endsWith(" proto 2"))
         .map(rule -> HexFormat.fromHexDigits(rule.group(1)))
         .collect(Collectors.toCollection(HashSet::new));
   }

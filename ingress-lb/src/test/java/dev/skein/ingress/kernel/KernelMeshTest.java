@@ -344,11 +344,7 @@ class KernelMeshTest {
         assertThat(changes.any()).as(damage).isTrue();
       }
     }
-    // A starting systemd-networkd would delete this rule of an earlier release.
-    host.ip(
-        List.of(
-            "rule delete pref 90",
-            "rule add pref 90 fwmark %1$d lookup %1$d".formatted(peer.mark())));
+    // A starting systemd-networkd would delete a rule with another protocol.
     tunnel.ensure();
     assertThat(host.run("ip", "-details", "rule", "show", "pref", "90"))
         .hasLineCount(1)

@@ -32,7 +32,7 @@ final class TunnelRoutes {
   /// port has gone, and so also bridge a daemon's start, when it does not know all ports yet.
   static final Duration LINGER = Duration.ofMinutes(16);
 
-  /// Tells our routes from those of other programs, and the rules of earlier releases too.
+  /// Tells our routes from those of other programs.
   private static final String OURS = " protocol 83";
 
   /// When systemd-networkd starts, it deletes all rules of others but those with this protocol.
@@ -98,11 +98,7 @@ final class TunnelRoutes {
         rules.put("pref " + rule.priority() + " " + rule.key(), rule.rest());
       }
       var family = ipv4 ? "-4" : "-6";
-      var listing = listRules(family);
-      change("rule", family, rules, names(listing), nowNanos);
-      if (listing.contains(" proto 83")) {
-        host.run(("ip " + family + " rule flush" + OURS).split(" "));
-      }
+      change("rule", family, rules, names(listRules(family)), nowNanos);
     }
     // Another program has deleted these.
     unwantedSince.values().removeIf(expired);
@@ -203,7 +199,7 @@ final class TunnelRoutes {
     RULE.matcher(listRules(family))
         .results()
         .forEach(rule -> script.append("rule delete pref " + rule.group(1) + LASTING + "\n"));
-    script.append("rule flush%1$s\nroute flush table all%1$s\n".formatted(OURS));
+    script.append("route flush table all" + OURS + "\n");
     host.feed(script.toString(), "ip", family, "-batch", "-");
   }
 

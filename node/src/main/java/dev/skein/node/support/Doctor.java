@@ -133,7 +133,7 @@ public final class Doctor implements NodeDiagnostics {
     return Diagnosis.newBuilder().addAllFindings(cluster).addAllFindings(nodes).build();
   }
 
-  /// Returns the leader's list. If the leader is gone, slow or too old, the state must do.
+  /// Returns the leader's list. If the leader is gone or slow, the state must do.
   private List<Problem> problems(ClusterState state) {
     var parts = member.get();
     var manager = parts == null ? null : parts.manager();

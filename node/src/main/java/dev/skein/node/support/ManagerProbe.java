@@ -8,7 +8,6 @@ import dev.skein.node.identity.NodeTls;
 import dev.skein.proto.v1.CheckupGrpc;
 import dev.skein.proto.v1.Pong;
 import dev.skein.state.ratis.RaftMember;
-import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -23,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /// @param address `host:port`
 /// @param pong null without an answer
 /// @param ahead how far this node's clock is surely ahead of the manager's; negative if behind
-/// @param problem why there is no answer; empty also if the manager is too old to know the call
+/// @param problem why there is no answer; empty with one
 record ManagerProbe(String address, @Nullable Pong pong, Duration ahead, String problem) {
   private static final int SECONDS = 5;
 
@@ -43,8 +42,7 @@ record ManagerProbe(String address, @Nullable Pong pong, Duration ahead, String 
           ClockSkew.ahead(before, Times.instant(pong.getTime()), clock.instant()),
           "");
     } catch (StatusRuntimeException e) {
-      var old = e.getStatus().getCode() == Status.Code.UNIMPLEMENTED;
-      return new ManagerProbe(address, null, Duration.ZERO, old ? "" : Findings.reason(e));
+      return new ManagerProbe(address, null, Duration.ZERO, Findings.reason(e));
     }
   }
 

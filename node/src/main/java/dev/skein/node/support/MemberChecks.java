@@ -142,9 +142,6 @@ final class MemberChecks {
         answers.add(new Survivor(probe.address(), pong.getTerm(), pong.getIndex()));
       }
     }
-    if (probes.stream().anyMatch(probe -> probe.pong() == null && probe.problem().isEmpty())) {
-      return warning("quorum", "unknown: managers run an older version. Run \"skein node ls\".");
-    }
     if (led || answers.isEmpty()) {
       return failure(
           "quorum",

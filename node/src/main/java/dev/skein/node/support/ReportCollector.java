@@ -9,7 +9,6 @@ import dev.skein.proto.v1.NodeReport;
 import dev.skein.proto.v1.ReportRequest;
 import dev.skein.proto.v1.ReportsGrpc;
 import io.grpc.Deadline;
-import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
@@ -81,11 +80,7 @@ final class ReportCollector {
               .get(ReportRequest.newBuilder().setNodeId(node.getId()).setFiles(files).build());
       return new SanitizedReport(label, report, "");
     } catch (StatusRuntimeException e) {
-      var old = e.getStatus().getCode() == Status.Code.UNIMPLEMENTED;
-      return new SanitizedReport(
-          label,
-          NodeReport.getDefaultInstance(),
-          old ? "it or the leader runs an older version" : Findings.reason(e));
+      return new SanitizedReport(label, NodeReport.getDefaultInstance(), Findings.reason(e));
     }
   }
 }

@@ -170,18 +170,6 @@ class PulledTransferTest {
   }
 
   @Test
-  void underAnOlderLeaderANodeAsksTheRegistryAndKeepsNothing() throws IOException {
-    lab.olderLeader = true;
-    var node = lab.worker("third");
-    lab.run(name("app").toString(), node);
-
-    assertThat(node.transfers().locate(name("app")).getShared()).isFalse();
-    assertThat(read(source(node, "app"))).isEqualTo(content);
-    assertThat(node.directory()).doesNotExist();
-    assertThat(node.transfers().port()).isZero();
-  }
-
-  @Test
   void aCacheThatCannotBeWrittenFailsNoPull() throws IOException {
     Files.createFile(Files.createDirectories(first.directory()).resolve("layers"));
     assertThat(read(source(first, "app"))).isEqualTo(content);

@@ -69,9 +69,6 @@ final class TransferLab implements AutoCloseable {
   /// How far the nodes' wall clocks are ahead.
   volatile Duration ahead = Duration.ZERO;
 
-  /// Whether further nodes get a leader that knows no transfers.
-  boolean olderLeader;
-
   /// Whether all calls to the leader fail.
   volatile boolean leaderFails;
 
@@ -125,7 +122,7 @@ final class TransferLab implements AutoCloseable {
     var name = InProcessServerBuilder.generateName();
     var leader =
         InProcessServerBuilder.forName(name)
-            .addService(olderLeader ? records : transfers)
+            .addService(transfers)
             .addService(records.forNodes())
             .intercept(CallerInterceptor.forLocalCalls(id))
             .build()

@@ -130,7 +130,7 @@ public final class Agent implements AutoCloseable {
             this::happened);
     runner.beforeRemoval(task -> hooks.removal.accept(task));
     logs = new LogPublisher(tasks::get, runner::runtimeOf, () -> hooks.storedLogs.get(), blocking);
-    var memory = FirstRelease.completed(journal.read());
+    var memory = journal.read();
     link =
         new SessionKeeper(
             config, connector, memory.managers().getAddrsList(), this::post, new SessionListener());

@@ -224,13 +224,12 @@ public final class AgentCore {
 
   private void assign(Assignments assignments, Instant now) {
     if (session.advance(assignments)) {
-      tasks.assign(
-          session.isWithFirstRelease() ? FirstRelease.completed(assignments) : assignments, now);
+      tasks.assign(assignments, now);
     }
   }
 
   private void updateMesh(MeshUpdate part) {
-    var isApplied = mesh.update(session.isWithFirstRelease() ? FirstRelease.completed(part) : part);
+    var isApplied = mesh.update(part);
     // The leader waits for each new session's mesh again.
     if (isApplied && session.meshUpdated() && !mesh.letGo().isEmpty()) {
       sendLetGo(mesh.letGo());

@@ -6,6 +6,7 @@ import dev.skein.common.time.Wakeup;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.Threads;
+import dev.skein.model.code.MessageCodes;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ManagerList;
@@ -139,17 +140,26 @@ public final class FileJournal implements AgentJournal {
     } catch (IOException e) {
       LOG.warn("the journal {} can't be read: {}; going on without it", directory, e.getMessage());
     }
+    if (managers.getAddrsCount() > 0 && managers.getNodeIdsCount() == 0) {
+      // Only leaders of the first release named no ids. Their ports answer only at each node's
+      // advertised address, and they had no field to say so.
+      mesh.replaceAll(service -> service.toBuilder().setAdvertisedOnly(true).build());
+      tasks.replaceAll(FileJournal::advertisedOnly);
+    }
     return new Memory(tasks, mesh, networks.build(), managers.build());
+  }
+
+  private static WorkerTask advertisedOnly(WorkerTask saved) {
+    var assignment = saved.assignment().toBuilder().setAdvertisedOnly(true).build();
+    return WorkerTask.idle(assignment, saved.status(), saved.desired());
   }
 
   /// A task is saved as its assignment, but with the observed status and this node's desired state.
   /// REMOVE marks a task that the managers no longer have.
-  ///
-  /// The journal has no codes, because an older agent would keep a code beside another error.
   private static AssignedTask content(WorkerTask task) {
     var noted =
         task.assignment().getTask().toBuilder()
-            .setStatus(task.status().toBuilder().clearErrCode())
+            .setStatus(task.status())
             .setDesiredState(task.gone() ? TaskState.TASK_STATE_REMOVE : task.desired());
     return task.assignment().toBuilder().setTask(noted).build();
   }
@@ -158,8 +168,9 @@ public final class FileJournal implements AgentJournal {
     if (noted.getTask().getId().isEmpty()) {
       throw new IOException("it holds a task without an id");
     }
-    // An older agent may have saved its assignment's code.
-    var status = noted.getTask().getStatus().toBuilder().clearErrCode().build();
+    // Releases up to 0.9.0 save an error without its code.
+    var saved = noted.getTask().getStatus();
+    var status = saved.toBuilder().setErrCode(MessageCodes.of(saved)).build();
     return WorkerTask.idle(noted, status, noted.getTask().getDesiredState());
   }
 

@@ -25,9 +25,6 @@ final class SessionState {
   private long appliedSequence;
   private boolean accepted;
   private boolean refused;
-  // False only for a leader of the first release.
-  private boolean takesLeaving;
-  private boolean takesRestarting;
   // What every session is told once the node stops its tasks.
   private @Nullable Leaving leaving;
   private boolean restarting;
@@ -56,7 +53,7 @@ final class SessionState {
   }
 
   /// Notes what any message of the leader means for the session. A table has no version after a
-  /// message without one: an unfinished update, or that of an older leader.
+  /// message without one, which is part of an unfinished update.
   void received(DispatcherMessage message) {
     var version = message.getTableVersion();
     if (message.hasAccepted()) {
@@ -82,8 +79,6 @@ final class SessionState {
       id = message.getSessionId();
       appliedSequence = 0;
     }
-    takesLeaving = message.getTakesLeaving();
-    takesRestarting = message.getTakesRestarting();
     effects.add(new AgentEffect.SessionReady(id, Times.duration(message.getHeartbeatPeriod())));
     sendLeaving();
     sendRestarting();
@@ -129,10 +124,6 @@ final class SessionState {
     return refused;
   }
 
-  boolean isWithFirstRelease() {
-    return !takesLeaving;
-  }
-
   void describe(NodeDescription description) {
     unsent = description;
   }
@@ -148,17 +139,17 @@ final class SessionState {
   }
 
   boolean mayRestart() {
-    return restarting && (restartNoted || refused || (accepted && !takesRestarting));
+    return restarting && (restartNoted || refused);
   }
 
   private void sendLeaving() {
-    if (takesLeaving && leaving != null) {
+    if (leaving != null) {
       send(AgentMessage.newBuilder().setLeaving(leaving));
     }
   }
 
   private void sendRestarting() {
-    if (takesRestarting && restarting) {
+    if (restarting) {
       send(AgentMessage.newBuilder().setRestarting(Restarting.getDefaultInstance()));
     }
   }

@@ -100,8 +100,8 @@ final class StatusReports {
     return report.build();
   }
 
-  /// Returns a status as the managers get it. Its code travels beside it, where no older leader
-  /// stores it.
+  /// Returns a status as the managers get it. Its code travels beside it, because a leader of
+  /// release 0.9.0 looks only there.
   static TaskStatusUpdate update(String taskId, TaskStatus status) {
     return TaskStatusUpdate.newBuilder()
         .setTaskId(taskId)

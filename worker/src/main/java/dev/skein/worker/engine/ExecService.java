@@ -143,6 +143,7 @@ final class ExecService extends ExecGrpc.ExecImplBase {
       var threads = Executors.newVirtualThreadPerTaskExecutor();
       var inOrder = Executors.newSingleThreadExecutor(Thread.ofVirtual().factory());
       try {
+        // Without the marker, a leader of release 0.9.0 sends one part of a copy at a time.
         send(ExecOutput.newBuilder().setInvitation(invitation).setKeepsOrder(true).build());
         for (var next = call.read(); next != null; next = call.read()) {
           var input = next;

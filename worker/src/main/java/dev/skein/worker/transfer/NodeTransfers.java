@@ -18,7 +18,6 @@ import dev.skein.proto.v1.TransfersGrpc;
 import dev.skein.proto.v1.VolumeRequest;
 import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.image.registry.RegistryClient;
-import io.grpc.Status;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -157,8 +156,7 @@ public final class NodeTransfers implements AutoCloseable {
       location =
           locate(LocateRequest.newBuilder().setImage(name.toString()).addAllUsers(users).build());
     } catch (IOException e) {
-      var isOlder = Status.fromThrowable(e).getCode() == Status.Code.UNIMPLEMENTED;
-      if (!isPinned && !isOlder && Files.exists(known)) {
+      if (!isPinned && Files.exists(known)) {
         throw new IOException(
             name.familiar() + " is an image of the cluster, but " + e.getMessage(), e);
       }

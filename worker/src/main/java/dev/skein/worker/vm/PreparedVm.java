@@ -137,17 +137,17 @@ final class PreparedVm {
   }
 
   /// Gives the devices their places, and records them before any other file of the disk is made.
-  private VmIdentity record(VmIdentity identity, VmSpec hardware, List<GuestCard> cards)
+  private VmIdentity record(VmIdentity identity, VmSpec hardware)
       throws IOException, RuntimeRejection {
     var drives = VmSlots.drives(bases.size(), places.keySet());
     var placed = VmSlots.place(identity, hardware, drives);
     var root = root();
-    // A guest that arrives from an older node runs without what its disk may remember.
+    // An arriving guest that an older release has started runs without what its disk may
+    // remember.
     if (!placed.getOlderStart() || VmIdentityFile.read(root.volume(), root.directory()) == null) {
-      VmIdentityFile.write(root, placed.toBuilder().clearFitsOlder().build());
+      VmIdentityFile.write(root, placed);
     }
-    var fits = VmIdentities.fitsOlder(placed, hardware, drives, cards);
-    return placed.toBuilder().setFitsOlder(fits).build();
+    return placed;
   }
 
   /// Starts QEMU with a paused guest. The files must stay open until its monitor answers.
@@ -161,7 +161,7 @@ final class PreparedVm {
       VmIdentity wanted)
       throws IOException, RuntimeRejection {
     var hardware = hardware();
-    var identity = record(wanted, hardware, given.cards());
+    var identity = record(wanted, hardware);
     var command = new QemuCommand(spec.id(), hardware, identity, node.getAccelerator());
     open(files, hardware);
     if (hardware.getFirmware() == Firmware.FIRMWARE_UEFI) {

@@ -12,7 +12,6 @@ import dev.skein.proto.v1.GuestCard;
 import dev.skein.proto.v1.VmCard;
 import dev.skein.proto.v1.VmIdentity;
 import dev.skein.proto.v1.VmSpec;
-import dev.skein.worker.runtime.RuntimeRejection;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -132,16 +131,5 @@ public final class VmIdentities {
     }
     return (asked.getHostname().isEmpty() ? guest.setHostname(identity.getHostname()) : guest)
         .build();
-  }
-
-  /// Whether an older release would build the same devices, so that the VM can migrate to it.
-  static boolean fitsOlder(
-      VmIdentity placed, VmSpec hardware, List<String> drives, List<GuestCard> cards)
-      throws RuntimeRejection {
-    var older = VmSlots.place(older("", cards), hardware, drives);
-    return plugged(placed).equals(plugged(older))
-        && placed.getSlotsMap().entrySet().containsAll(older.getSlotsMap().entrySet())
-        && placed.getDrivesMap().entrySet().containsAll(older.getDrivesMap().entrySet())
-        && (placed.getOlderStart() || !Vms.isScsi(hardware.getDiskBus()));
   }
 }

@@ -14,7 +14,6 @@ import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Assignments;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.GuestReport;
-import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
@@ -38,8 +37,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 final class AgentCoreTest {
 
@@ -62,8 +59,7 @@ final class AgentCoreTest {
             .setAccepted(
                 SessionAccepted.newBuilder()
                     .setSessionId(session)
-                    .setHeartbeatPeriod(Duration.newBuilder().setSeconds(1))
-                    .setTakesLeaving(true)));
+                    .setHeartbeatPeriod(Duration.newBuilder().setSeconds(1))));
   }
 
   private void assignments(Assignments.Type type, long from, AssignedTask... tasks) {
@@ -302,7 +298,7 @@ final class AgentCoreTest {
     on(new AgentEvent.Disconnected());
     assertThat(versionsInHello()).containsExactly(1, 2, 3, 4);
 
-    // An unfinished update has no version, and neither has that of an older leader.
+    // An unfinished update has no version.
     accepted("two");
     manager(DispatcherMessage.newBuilder().setMesh(MeshUpdate.newBuilder().setMore(true)));
     manager(DispatcherMessage.newBuilder().setTunnel(TunnelUpdate.newBuilder().setComplete(true)));
@@ -384,34 +380,6 @@ final class AgentCoreTest {
             AgentEffect.Send.class,
             send ->
                 assertThat(send.message().getMeshDrained().getTaskIdsList()).containsExactly("t3"));
-  }
-
-  @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void thePortsOfALeaderOfTheFirstReleaseStayAtTheAdvertisedAddress(boolean isFirst) {
-    manager(
-        DispatcherMessage.newBuilder()
-            .setAccepted(SessionAccepted.newBuilder().setTakesLeaving(!isFirst)));
-    assignments(Assignments.Type.TYPE_COMPLETE, 0, task("t1"));
-    mesh(true, false, endpoint("s1", "t1"));
-
-    assertThat(core.tasks().get("t1").assignment().getAdvertisedOnly()).isEqualTo(isFirst);
-    assertThat(effects)
-        .filteredOn(AgentEffect.ApplyMesh.class::isInstance)
-        .map(effect -> ((AgentEffect.ApplyMesh) effect).services().getFirst().getAdvertisedOnly())
-        .containsExactly(isFirst);
-
-    var managers = ManagerList.newBuilder().addAddrs("192.0.2.1:2377");
-    var memory =
-        new AgentJournal.Memory(
-            List.of(
-                WorkerTask.idle(task("t1"), task("t1").getTask().getStatus(), TASK_STATE_RUNNING)),
-            List.of(endpoint("s1", "t1")),
-            NetworkUpdate.getDefaultInstance(),
-            (isFirst ? managers : managers.addNodeIds("m1")).build());
-    var read = FirstRelease.completed(memory);
-    assertThat(read.mesh().getFirst().getAdvertisedOnly()).isEqualTo(isFirst);
-    assertThat(read.tasks().getFirst().assignment().getAdvertisedOnly()).isEqualTo(isFirst);
   }
 
   private void mesh(boolean complete, boolean more, MeshService... services) {
@@ -622,7 +590,7 @@ final class AgentCoreTest {
     accepted("s2");
     routing(11);
     on(new AgentEvent.Disconnected());
-    // An older leader sends no routing, and would end the session over an answer.
+    // An index counts only in its own session.
     accepted("s3");
     manager(table);
     assertThat(confirmed()).containsExactly(7L, 9L);
@@ -644,23 +612,11 @@ final class AgentCoreTest {
     on(new AgentEvent.Restart());
     assertThat(core.hello(NodeDescription.getDefaultInstance(), "").getRestarting()).isTrue();
 
-    manager(
-        DispatcherMessage.newBuilder()
-            .setAccepted(SessionAccepted.newBuilder().setTakesRestarting(true)));
+    accepted("s");
     assertThat(sent()).anyMatch(AgentMessage::hasRestarting);
     assertThat(core.mayRestart()).isFalse();
 
     manager(DispatcherMessage.newBuilder().setRestarting(Restarting.getDefaultInstance()));
-    assertThat(core.mayRestart()).isTrue();
-  }
-
-  @Test
-  void anOlderLeaderIsNotToldOfARestartAndNotAwaited() {
-    accepted("s");
-
-    on(new AgentEvent.Restart());
-
-    assertThat(sent()).noneMatch(AgentMessage::hasRestarting);
     assertThat(core.mayRestart()).isTrue();
   }
 }

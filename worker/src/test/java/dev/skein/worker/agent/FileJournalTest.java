@@ -6,11 +6,11 @@ import static dev.skein.proto.v1.TaskState.TASK_STATE_SHUTDOWN;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.host.file.ChecksummedFile;
-import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.TaskCode;
+import dev.skein.proto.v1.TaskStatus;
 import dev.skein.worker.agent.task.TaskStateMachine;
 import dev.skein.worker.agent.task.TaskStateMachineTest;
 import dev.skein.worker.agent.task.WorkerTask;
@@ -32,7 +32,7 @@ final class FileJournalTest {
   private static final List<MeshService> MESH =
       List.of(MeshService.newBuilder().setServiceId("s1").build());
   private static final ManagerList MANAGERS =
-      ManagerList.newBuilder().addAddrs("10.0.0.1:2377").build();
+      ManagerList.newBuilder().addAddrs("10.0.0.1:2377").addNodeIds("m1").build();
 
   @TempDir Path directory;
 
@@ -198,17 +198,36 @@ final class FileJournalTest {
   }
 
   @Test
-  void noCodePassesBetweenThisAgentAndAnOlderOne() throws Exception {
-    var coded = task().status().toBuilder().setErrCode(TaskCode.TASK_CODE_UNCHECKED).build();
-    try (var journal = FileJournal.open(directory)) {
-      journal.saveTask(WorkerTask.idle(task().assignment(), coded, TASK_STATE_RUNNING));
-    }
-    var file = directory.resolve(task().id() + ".task");
-    var saved = AssignedTask.parseFrom(ChecksummedFile.read(file)).toBuilder();
-    assertThat(saved.getTask().getStatus()).isEqualTo(task().status());
+  void aTasksCodeIsKept() throws Exception {
+    var coded = task().status().toBuilder().setErrCode(TaskCode.TASK_CODE_BAD_DISK).build();
+    assertThat(savedAndRead(coded)).isEqualTo(coded);
+  }
 
-    saved.getTaskBuilder().setStatus(coded);
-    ChecksummedFile.write(file, saved.build().toByteArray(), false);
-    assertThat(read().tasks().getFirst().status()).isEqualTo(task().status());
+  @Test
+  void anErrorThatWasSavedWithoutACodeGetsItsCode() throws Exception {
+    var bare = task().status().toBuilder().setErr("the health check can't run: no shell").build();
+    assertThat(savedAndRead(bare).getErrCode()).isEqualTo(TaskCode.TASK_CODE_UNCHECKED);
+  }
+
+  private TaskStatus savedAndRead(TaskStatus status) throws IOException {
+    try (var journal = FileJournal.open(directory)) {
+      journal.saveTask(WorkerTask.idle(task().assignment(), status, TASK_STATE_RUNNING));
+    }
+    return read().tasks().getFirst().status();
+  }
+
+  @Test
+  void onlyThePortsFromALeaderOfTheFirstReleaseStayAtTheAdvertisedAddress() throws Exception {
+    write();
+    var current = read();
+    assertThat(current.mesh().getFirst().getAdvertisedOnly()).isFalse();
+    assertThat(current.tasks().getFirst().assignment().getAdvertisedOnly()).isFalse();
+
+    try (var journal = FileJournal.open(directory)) {
+      journal.saveManagers(MANAGERS.toBuilder().clearNodeIds().build());
+    }
+    var first = read();
+    assertThat(first.mesh().getFirst().getAdvertisedOnly()).isTrue();
+    assertThat(first.tasks().getFirst().assignment().getAdvertisedOnly()).isTrue();
   }
 }

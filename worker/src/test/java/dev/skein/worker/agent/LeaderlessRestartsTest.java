@@ -79,7 +79,7 @@ final class LeaderlessRestartsTest {
   private void connect() {
     from(
         DispatcherMessage.newBuilder()
-            .setAccepted(SessionAccepted.newBuilder().setSessionId("s").setTakesLeaving(true)));
+            .setAccepted(SessionAccepted.newBuilder().setSessionId("s")));
   }
 
   private void assign(AssignedTask task) {

@@ -3,15 +3,11 @@ package dev.skein.worker.agent;
 import static dev.skein.proto.v1.TaskState.TASK_STATE_COMPLETE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.Timestamp;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.model.access.Principals;
 import dev.skein.model.log.LogPositions;
-import dev.skein.proto.v1.AgentHello;
-import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ControlGrpc;
-import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.LogOptions;
 import dev.skein.proto.v1.LogPosition;
@@ -21,7 +17,6 @@ import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.Principal;
-import dev.skein.proto.v1.PublishLogsMessage;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
@@ -308,40 +303,6 @@ final class LogsTest {
     ControlGrpc.newStub(control).logs(request.build(), next);
     lab.await("the new line has come", () -> next.texts().contains("out of t3"));
     assertThat(next.texts()).containsExactly("out of t3");
-  }
-
-  @Test
-  void anOlderNodeThatIgnoresThePatternIsNamedAndGivesNoLine() throws Exception {
-    lab.node("old", dev.skein.proto.v1.NodeRole.NODE_ROLE_WORKER);
-    lab.service("s1", List.of("true"));
-    lab.task("t1", "s1", "old");
-    var stub = DispatcherGrpc.newBlockingV2Stub(lab.channel("m1", "old"));
-    var session = stub.session();
-    session.write(
-        AgentMessage.newBuilder().setHello(AgentHello.newBuilder().setAddr("127.0.0.1")).build());
-    assertThat(session.read().hasAccepted()).isTrue();
-
-    for (var pattern : List.of("needle", "")) {
-      var client = search("s1", pattern, ALL);
-      var asked = session.read();
-      while (!asked.hasLogSubscription()) {
-        asked = session.read();
-      }
-      var line =
-          LogLine.newBuilder().setTaskId("t1").setTimestamp(Timestamp.newBuilder().setSeconds(1));
-      var publication = stub.publishLogs();
-      publication.write(
-          PublishLogsMessage.newBuilder()
-              .setSubscriptionId(asked.getLogSubscription().getSubscriptionId())
-              .addLines(line)
-              .build());
-      publication.halfClose();
-
-      assertThat(client.end().isOk()).isTrue();
-      assertThat(client.lines).hasSize(pattern.isEmpty() ? 1 : 0);
-      assertThat(pattern.isEmpty() ? client.notices : client.warnings)
-          .anyMatch(text -> text.startsWith("node old runs an older version"));
-    }
   }
 
   @Test

@@ -181,7 +181,7 @@ final class StatusReportsTest {
   }
 
   @Test
-  void aCodeTravelsBesideTheStatusThatAnOlderLeaderStores() {
+  void aCodeTravelsBesideTheStatus() {
     var failed = status(TaskState.TASK_STATE_FAILED);
     reports.changed("t1", failed.toBuilder().setErrCode(TaskCode.TASK_CODE_MEMORY_KILL).build());
 

@@ -167,17 +167,6 @@ class VmIdentitiesTest {
         .hasMessageContaining("no slot left for card23");
   }
 
-  @Test
-  void onlyAMachineWithTheDevicesOfAnOlderReleaseFitsOne() throws Exception {
-    var drives = List.of("disk0", "/dev/a", "seed");
-    var hardware = TextFormat.parse(Q35, VmSpec.class);
-    var made = VmSlots.place(next(NEW, "a"), hardware, drives);
-    assertThat(VmIdentities.fitsOlder(made, hardware, drives, cards("a"))).isTrue();
-    var grown = VmSlots.place(place(next(NEW, "a"), Q35, "disk0", "seed"), hardware, drives);
-    assertThat(VmIdentities.fitsOlder(grown, hardware, drives, cards("a"))).isFalse();
-    assertThat(VmIdentities.fitsOlder(next(made, "lan"), hardware, drives, cards("lan"))).isFalse();
-  }
-
   @ParameterizedTest
   @ValueSource(
       strings = {

@@ -177,6 +177,7 @@ final class LogPublication {
   private PublishLogsMessage.Builder message() {
     return PublishLogsMessage.newBuilder()
         .setSubscriptionId(subscription.getSubscriptionId())
+        // A leader of release 0.9.0 refuses searches without this marker.
         .setSearches(true);
   }
 

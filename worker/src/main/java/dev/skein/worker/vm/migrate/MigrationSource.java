@@ -33,8 +33,6 @@ final class MigrationSource implements AutoCloseable {
   private static final Duration STALL = Duration.ofSeconds(150);
   private static final Duration POLL = Duration.ofMillis(250);
   private static final String MEMORY = "memory";
-  private static final String OLDER_TARGET =
-      "the target's older Skein would give the machine other devices: upgrade the target";
 
   /// QEMU pauses the guest once it can send the rest within a limit, by default 300 ms. Our limit
   /// begins low and grows with each pass, so a quiet guest hardly pauses and a busy guest still
@@ -88,7 +86,7 @@ final class MigrationSource implements AutoCloseable {
       }
       streams.add(link);
       switch (stream) {
-        case MACHINE_STREAM_CONTROL -> offer(request, link);
+        case MACHINE_STREAM_CONTROL -> offer(link);
         case MACHINE_STREAM_FILES -> sendFiles(request, link);
         case MACHINE_STREAM_DISK -> relay(link, MirrorCommands.name(disks.indexOf(disk(request))));
         case MACHINE_STREAM_MEMORY -> relay(link, MEMORY);
@@ -111,16 +109,11 @@ final class MigrationSource implements AutoCloseable {
         .orElseThrow(() -> new IOException("the machine has no such disk"));
   }
 
-  private void offer(VolumeRequest request, TransferStream link) throws IOException {
+  private void offer(TransferStream link) throws IOException {
     control = link;
     var offer = MachineOffer.newBuilder().setSeed(ByteString.copyFrom(vm.seed()));
     var identity = vm.identity();
     if (identity != null) {
-      if (!request.getTakesIdentity() && !identity.getFitsOlder()) {
-        events.fail(OLDER_TARGET);
-        link.end(OLDER_TARGET);
-        return;
-      }
       offer.setIdentity(identity);
     }
     for (var disk : vm.disks()) {

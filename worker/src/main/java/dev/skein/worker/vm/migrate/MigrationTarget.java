@@ -121,6 +121,7 @@ final class MigrationTarget implements AutoCloseable {
 
   private MachineOffer download(Path staging, Consumer<VolumeProgress> progress)
       throws IOException {
+    // A source of release 0.9.0 refuses some migrations without the marker.
     var control =
         link(request(MachineStream.MACHINE_STREAM_CONTROL).setTakesIdentity(true)).input();
     var offer = MachineOffer.parseFrom(MigrationStreams.read(control));

@@ -203,18 +203,6 @@ class QemuMigratorTest {
       }
     }
 
-    try (var serving = serve("older-target")) {
-      var peer = Peer.newBuilder().setNodeId("source").setAddr("127.0.0.1").setPort(serving.port());
-      var request =
-          VolumeRequest.newBuilder()
-              .setJobId("older-target")
-              .setStream(MachineStream.MACHINE_STREAM_CONTROL);
-      try (var link = target.transfers.link(peer.build(), request.build())) {
-        assertThatThrownBy(link.input()::read).hasMessageContaining("upgrade the target");
-      }
-    }
-    fail();
-
     try (var serving = serve("lost-target")) {
       source.peer = "stranger";
       var peer = Peer.newBuilder().setNodeId("source").setAddr("127.0.0.1").setPort(serving.port());

@@ -203,7 +203,7 @@ final class ProxyHandle {
     }
   }
 
-  private void kill() {
+  void kill() {
     var id = process;
     try {
       if (id != null) {

@@ -7,7 +7,6 @@ import dev.skein.common.time.Wakeup;
 import dev.skein.host.libc.Libc;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.http.HttpProxy;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.ProxyHello;
 import dev.skein.proto.v1.ProxyOrder;
 import dev.skein.proto.v1.ProxyReport;
@@ -44,6 +43,9 @@ public final class ProxyMain {
 
   /// How many looks in a row must find the proxy deserted; a daemon may be about to connect.
   private static final int DESERTED_LOOKS = 5;
+
+  /// The feature level from which a proxy enforces all access control of routes and ports.
+  static final int ACCESS_CONTROL_LEVEL = 8;
 
   private static final int QUIET_CONNECTIONS = 32;
   private static final int ORDER_BYTES_MAX = 256 << 20;
@@ -134,8 +136,8 @@ public final class ProxyMain {
     var own = List.copyOf(sockets.values());
     var hello =
         ProxyHello.newBuilder().setBuild(build).setRetiring(retired != null).setSockets(own.size());
-    // `FeatureLevels` would load the descriptors of all messages.
-    hello.setFeatureLevel(Feature.FEATURE_MEANINGS_VALUE);
+    // A daemon of release 0.9.0 closes protected routes for a proxy without this level.
+    hello.setFeatureLevel(ACCESS_CONTROL_LEVEL);
     reports.greet(daemon, withStats().setHello(hello), own);
     while (true) {
       var order = ProxyOrder.parseFrom(daemon.receive(ORDER_BYTES_MAX));

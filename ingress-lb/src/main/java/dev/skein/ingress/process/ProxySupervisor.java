@@ -2,11 +2,11 @@ package dev.skein.ingress.process;
 
 import dev.skein.common.time.Wait;
 import dev.skein.host.process.ProcessId;
-import dev.skein.model.route.OlderProxies;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.LostNodes;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
+import dev.skein.proto.v1.ProxyHello;
 import dev.skein.proto.v1.ProxyOrder;
 import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.proto.v1.ProxyReport;
@@ -183,19 +183,9 @@ public final class ProxySupervisor {
     for (var link : links) {
       link.informed &= link.hasRoom();
       if (link.informed) {
-        var _ = link.order(orderFor(link, update));
+        var _ = link.order(ProxyOrder.newBuilder().setUpdate(update));
       }
     }
-  }
-
-  /// An adopted proxy may be of an older release, and serves until its connections have ended.
-  private static ProxyOrder.Builder orderFor(ProxyHandle link, ProxyUpdate.Builder update) {
-    var order = ProxyOrder.newBuilder().setUpdate(update);
-    if (update.hasMesh()) {
-      int level = Objects.requireNonNull(link.hello).getFeatureLevel();
-      order.getUpdateBuilder().setMesh(OlderProxies.table(level, update.getMesh()));
-    }
-    return order;
   }
 
   /// Completes when a proxy has applied all updates so far, or when no proxy is needed.
@@ -350,7 +340,7 @@ public final class ProxySupervisor {
               .setMesh(MeshUpdate.newBuilder().setComplete(true).addAllServices(services.all()))
               .setRouting(routing.whole())
               .setLost(lost);
-      var _ = link.order(orderFor(link, whole)).thenRun(() -> serving(link));
+      var _ = link.order(ProxyOrder.newBuilder().setUpdate(whole)).thenRun(() -> serving(link));
     }
   }
 
@@ -408,8 +398,7 @@ public final class ProxySupervisor {
       link.stats = report.getStats();
     }
     if (report.hasHello()) {
-      link.hello = report.getHello();
-      link.retiring = link.hello.getRetiring();
+      acceptOrEnd(link, report.getHello());
       past.addCounters(link.stats, -1);
       link.greeted.complete(null);
     }
@@ -420,6 +409,19 @@ public final class ProxySupervisor {
     }
     if (!report.getDone() || !link.informed) {
       reconcile();
+    }
+  }
+
+  /// A proxy outlives upgrades, so it may be of any release. One that would ignore access control
+  /// gets no table. Its successor accepts on its sockets.
+  private static void acceptOrEnd(ProxyHandle link, ProxyHello hello) {
+    if (hello.getFeatureLevel() >= ProxyMain.ACCESS_CONTROL_LEVEL) {
+      link.hello = hello;
+      link.retiring = hello.getRetiring();
+    } else {
+      log.warn("the running HTTP proxy is too old to enforce access control, and is replaced");
+      link.retiring = true;
+      link.kill();
     }
   }
 

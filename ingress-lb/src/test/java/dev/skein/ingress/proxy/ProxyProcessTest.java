@@ -16,6 +16,7 @@ import dev.skein.ingress.Endpoint;
 import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.PublishedPort;
+import dev.skein.ingress.process.OutdatedProxy;
 import dev.skein.ingress.process.ProxyCommand;
 import dev.skein.ingress.process.ProxyDirectory;
 import dev.skein.metrics.LatencyHistogram;
@@ -357,6 +358,20 @@ class ProxyProcessTest {
     var written = directory.journal().resolve("mesh").toFile();
     Await.until(
         "the proxy ends", () -> (written.mkdir() || written.delete()) && proxies().isEmpty());
+  }
+
+  @Test
+  void anAdoptedProxyThatWouldIgnoreAccessControlIsReplaced() throws Exception {
+    var outdated = OutdatedProxy.start(directory, httpPort);
+    Await.until("the outdated proxy listens", () -> proxies().contains(outdated.pid()));
+
+    var mesh = daemon("");
+    mesh.route(routing()).get();
+    serve(mesh, service());
+
+    assertThat(outdated.waitFor(60, TimeUnit.SECONDS)).isTrue();
+    assertThat(get(httpPort, "/")).startsWith("HTTP/1.1 200");
+    assertThat(proxies()).hasSize(1);
   }
 
   private ProxyMesh daemon(String javaOptions) {

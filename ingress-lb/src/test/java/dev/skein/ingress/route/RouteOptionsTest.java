@@ -4,11 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.route.OlderProxies;
 import dev.skein.model.route.RouteText;
-import dev.skein.proto.v1.Feature;
-import dev.skein.proto.v1.MeshService;
-import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.PasswordFile;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RoutingUpdate;
@@ -137,18 +133,6 @@ class RouteOptionsTest extends RouterFixture {
   }
 
   @Test
-  void anOlderProxyGetsNoPortWithAnAddressList() {
-    var service = MeshService.newBuilder();
-    service.addPortsBuilder().setPublishedPort(1);
-    service.addPortsBuilder().setPublishedPort(2).getOptionsBuilder().addAllow("10.0.0.0/8");
-    var table = MeshUpdate.newBuilder().addServices(service).build();
-
-    assertThat(
-            OlderProxies.table(Feature.FEATURE_PROJECTS_VALUE, table).getServices(0).getPortsList())
-        .containsExactly(service.getPorts(0));
-  }
-
-  @Test
   void hstsIsSentOnlyOverHttps() {
     serveTexts("a.test:80,hsts,response-header=Server:,response-header=X-Frame-Options:DENY");
     assertThat(
@@ -222,17 +206,5 @@ class RouteOptionsTest extends RouterFixture {
     assertThat(outcome("a.test", "//shop")).isEqualTo("400");
     client = client("10.0.0.1");
     assertThat(outcome("a.test", "/shop")).isEqualTo("web");
-  }
-
-  @Test
-  void anOlderProxyRefusesTheHostsWhoseOptionsItDoesNotKnow() {
-    var service = MeshService.newBuilder().setServiceId("web");
-    Stream.of("a.test:80", "a.test/admin:80,forward-auth=id.test,allow=0.0.0.0/0", "b.test:80")
-        .forEach(text -> service.addRoutes(RouteText.parse(text + ",tls=off")));
-    var table = MeshUpdate.newBuilder().addServices(service).build();
-    assertThat(OlderProxies.table(Feature.FEATURE_PROJECTS_VALUE, table)).isEqualTo(table);
-    apply(OlderProxies.table(Feature.FEATURE_MACHINES_VALUE, table).toBuilder());
-    assertThat(List.of(outcome("a.test", "/admin"), outcome("a.test", "/"), outcome("b.test", "/")))
-        .containsExactly("403", "403", "web");
   }
 }

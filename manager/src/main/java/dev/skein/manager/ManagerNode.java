@@ -1,13 +1,11 @@
 package dev.skein.manager;
 
-import com.google.protobuf.Message;
 import dev.skein.manager.access.plan.OwnerSweeper;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.access.signon.SignOnService;
 import dev.skein.manager.access.token.TokenService;
 import dev.skein.manager.access.token.TokenSweeper;
 import dev.skein.manager.admission.Admission;
-import dev.skein.manager.admission.LegacyLeader;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.alert.control.AlertService;
 import dev.skein.manager.alert.notify.AlertSource;
@@ -98,7 +96,6 @@ import io.grpc.Channel;
 import io.grpc.ManagedChannel;
 import io.grpc.Server;
 import io.grpc.ServerBuilder;
-import io.grpc.Status;
 import io.grpc.inprocess.InProcessChannelBuilder;
 import io.grpc.inprocess.InProcessServerBuilder;
 import io.grpc.netty.NettyServerBuilder;
@@ -198,9 +195,7 @@ public final class ManagerNode implements AutoCloseable {
             new ConnectionLimiter(config.connectionsMax(), config.nanoTime()),
             new InetSocketAddress(config.raft().listenHost(), config.raft().self().port()));
     this.channels = new ManagerChannels(config.client());
-    this.leader =
-        new LeaderChannel(
-            new LeaderLocator(this::leaderNow), this::refusal, calls, config.nanoTime());
+    this.leader = new LeaderChannel(new LeaderLocator(this::leaderNow), calls, config.nanoTime());
     var ids = new IdSource(config.random());
     leader.identifyChanges(store::state, ids::next);
     var roster = new MembershipReconciler(store, raft, config.clock(), calls);
@@ -477,11 +472,6 @@ public final class ManagerNode implements AutoCloseable {
     }
     var address = leaderAddress();
     return address == null ? null : channels.to(address);
-  }
-
-  private @Nullable Status refusal(Message change) {
-    var leading = raft.isLeader() ? null : raft.leader().orElse(null);
-    return leading == null ? null : LegacyLeader.refusal(store.state(), leading, change);
   }
 
   /// `host:port` of the leader's RPC server; null if unknown or if this manager leads.

@@ -99,7 +99,7 @@ public final class AuditTrailService extends AuditTrailGrpc.AuditTrailImplBase {
     try {
       var report = answer.get();
       if (!report.hasAudit()) {
-        found.addNotes(missing(name, "it runs an older version, or becomes a manager"));
+        found.addNotes(missing(name, "it becomes a manager"));
       }
       report.getAudit().getRecordsList().stream()
           .limit(query.getTail())

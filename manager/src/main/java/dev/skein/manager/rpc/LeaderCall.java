@@ -2,7 +2,6 @@ package dev.skein.manager.rpc;
 
 import static java.util.Objects.requireNonNull;
 
-import com.google.protobuf.Message;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -14,7 +13,6 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -27,7 +25,6 @@ final class LeaderCall<ReqT, RespT> extends ClientCall<ReqT, RespT> {
   /// @param redirectable the running calls that follow a change of leader
   record Environment(
       LeaderLocator locator,
-      Function<Message, @Nullable Status> refusal,
       Executor executor,
       LongSupplier nanoTime,
       Set<LeaderCall<?, ?>> redirectable) {}
@@ -168,14 +165,6 @@ final class LeaderCall<ReqT, RespT> extends ClientCall<ReqT, RespT> {
   }
 
   private void send(Channel leader) {
-    var refused =
-        !method.isSafe() && request instanceof Message change
-            ? environment.refusal.apply(change)
-            : null;
-    if (refused != null) {
-      close(isInDoubt ? RetryPolicy.unknownOutcome(refused) : refused, new Metadata());
-      return;
-    }
     var sent = new Metadata();
     sent.merge(requireNonNull(headers));
     if (!changeId.isEmpty()) {

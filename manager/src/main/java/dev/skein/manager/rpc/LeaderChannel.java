@@ -1,7 +1,5 @@
 package dev.skein.manager.rpc;
 
-import com.google.protobuf.Message;
-import dev.skein.proto.v1.Feature;
 import dev.skein.state.ClusterState;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
@@ -15,10 +13,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /// A channel to the current leader, for calls with one request message.
 ///
@@ -45,16 +41,9 @@ public final class LeaderChannel extends Channel {
   private volatile Supplier<ClusterState> state = ClusterState::empty;
   private volatile Supplier<String> ids = () -> "";
 
-  /// @param refusal why a change must not be sent to the present leader; null if it may be sent
   /// @param executor runs blocking work; each waiting call occupies a thread
-  public LeaderChannel(
-      LeaderLocator locator,
-      Function<Message, @Nullable Status> refusal,
-      Executor executor,
-      LongSupplier nanoTime) {
-    calls =
-        new LeaderCall.Environment(
-            locator, refusal, executor, nanoTime, ConcurrentHashMap.newKeySet());
+  public LeaderChannel(LeaderLocator locator, Executor executor, LongSupplier nanoTime) {
+    calls = new LeaderCall.Environment(locator, executor, nanoTime, ConcurrentHashMap.newKeySet());
   }
 
   @Override
@@ -64,14 +53,11 @@ public final class LeaderChannel extends Channel {
       throw new IllegalArgumentException(
           method.getFullMethodName() + " streams its request; it cannot be repeated");
     }
-    var known = state.get();
-    var hasId =
-        ChangeId.isGiven(method)
-            && known.clusterOrEmpty().getFeatureLevel() >= Feature.FEATURE_MEANINGS_VALUE;
-    return new LeaderCall<>(calls, method, options, hasId ? ids.get() : "", known.index());
+    var changeId = ChangeId.isGiven(method) ? ids.get() : "";
+    return new LeaderCall<>(calls, method, options, changeId, state.get().index());
   }
 
-  /// Gives later changes ids, once all managers know those.
+  /// Gives later changes ids.
   ///
   /// @param own this manager's copy of the state
   public void identifyChanges(Supplier<ClusterState> own, Supplier<String> newId) {

@@ -42,7 +42,7 @@ final class HeldRoutes {
       var running = after.serviceByName(wanted.getSpec().getName());
       if (!isDone && (running == null || !ServiceDeployStep.isTaken(stack, running))) {
         goal.remove(wanted.getSpec().getName());
-        specs.add(RouteLabels.expected(level, ServiceSpec.getDefaultInstance(), wanted.getSpec()));
+        specs.add(RouteLabels.expected(ServiceSpec.getDefaultInstance(), wanted.getSpec()));
       }
     }
     revision.getRemovalsList().forEach(goal::remove);

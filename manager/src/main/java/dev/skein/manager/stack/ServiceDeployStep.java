@@ -14,7 +14,6 @@ import dev.skein.manager.stack.state.NameAuthors;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.VmImageRules;
 import dev.skein.manager.volume.state.BackupRepositories;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
@@ -83,9 +82,8 @@ final class ServiceDeployStep {
             ? ServiceSpec.getDefaultInstance()
             : DefinitionMapper.withNetworkNames(state, running.getSpec());
     spec = VmImageRules.filled(state, present, BackupRepositories.filled(state, present, spec));
-    var level = FeatureLevels.level(state.cluster());
     if (running == null) {
-      spec = RouteLabels.expected(level, present, spec);
+      spec = RouteLabels.expected(present, spec);
       action = Action.CREATE;
       return;
     }
@@ -96,7 +94,7 @@ final class ServiceDeployStep {
       return;
     }
     spec = keeping(present, RelativeBindMounts.kept(present, spec, false, keptBinds));
-    spec = RouteLabels.expected(level, present, spec);
+    spec = RouteLabels.expected(present, spec);
     var health = new DependencyHealth(state, running, now);
     var follows =
         wanted.getDependsOnList().stream()

@@ -54,7 +54,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -70,7 +69,6 @@ class RepeatedChangeTest {
   private final IdSource ids = new IdSource(new SecureRandom());
   private final AtomicInteger attempts = new AtomicInteger();
   private volatile boolean commitsFirst = true;
-  private volatile @Nullable Status refusalOfRepetitions;
   private Server server;
   private ManagedChannel channel;
   private ControlGrpc.ControlBlockingStub client;
@@ -110,11 +108,7 @@ class RepeatedChangeTest {
             .start();
     channel = InProcessChannelBuilder.forName(name).executor(threads).build();
     var leader =
-        new LeaderChannel(
-            new LeaderLocator(() -> channel),
-            _ -> attempts.get() > 0 ? refusalOfRepetitions : null,
-            threads,
-            () -> System.nanoTime() / 20);
+        new LeaderChannel(new LeaderLocator(() -> channel), threads, () -> System.nanoTime() / 20);
     leader.identifyChanges(store::state, ids::next);
     client = ControlGrpc.newBlockingStub(leader);
   }
@@ -206,14 +200,6 @@ class RepeatedChangeTest {
     attempts.set(1);
     assertThatThrownBy(() -> tokens.remove(RemoveTokenRequest.newBuilder().setRef(id).build()))
         .hasMessageStartingWith("UNAUTHENTICATED");
-  }
-
-  @Test
-  void aChangeThatTheNextLeaderIsTooOldForIsNotReportedAsRefused() {
-    refusalOfRepetitions = Status.FAILED_PRECONDITION.withDescription("the leader is older");
-
-    assertThatThrownBy(() -> create("web")).hasMessage("UNKNOWN: the leader is older");
-    assertThat(store.state().serviceByName("web")).isNotNull();
   }
 
   @Test

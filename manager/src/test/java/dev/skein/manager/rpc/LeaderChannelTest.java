@@ -40,11 +40,9 @@ final class LeaderChannelTest {
   private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
   private final List<Manager> managers = new ArrayList<>();
   private volatile @Nullable Channel leading;
-  private volatile @Nullable Status refusal;
   // Its clock is slow, so that a pause of the machine does not use up the calls' patience.
   private final LeaderChannel leader =
-      new LeaderChannel(
-          new LeaderLocator(() -> leading), _ -> refusal, threads, () -> System.nanoTime() / 20);
+      new LeaderChannel(new LeaderLocator(() -> leading), threads, () -> System.nanoTime() / 20);
 
   /// Answers when the test does.
   private static final class Manager extends ControlGrpc.ControlImplBase {
@@ -271,18 +269,5 @@ final class LeaderChannelTest {
     leading = next.channel;
     asked.onError(Status.UNAVAILABLE.asException());
     assertThat(answer(next(next.gets), response(7), read::get)).isEqualTo(response(7));
-  }
-
-  @Test
-  void aRefusedChangeIsNotSentButAReadIs() throws Exception {
-    var old = manager();
-    lead(old);
-    refusal = Status.FAILED_PRECONDITION.withDescription("too new");
-
-    assertThatThrownBy(() -> patientClient().removeNode(RemoveNodeRequest.getDefaultInstance()))
-        .hasMessage("FAILED_PRECONDITION: too new");
-    assertThat(old.removals).isEmpty();
-    var read = get();
-    assertThat(answer(next(old.gets), response(7), read::get).getIndex()).isEqualTo(7);
   }
 }

@@ -1,6 +1,5 @@
 package dev.skein.model.node;
 
-import dev.skein.model.code.MessageCodes;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -31,7 +30,7 @@ public final class NodeStates {
   }
 
   public static boolean wasShutDown(Node node) {
-    return isDown(node) && MessageCodes.of(node.getStatus()) == NodeCode.NODE_CODE_SHUT_DOWN;
+    return isDown(node) && node.getStatus().getMessageCode() == NodeCode.NODE_CODE_SHUT_DOWN;
   }
 
   /// Whether the node is down although its machine still answers the leader.
@@ -45,10 +44,9 @@ public final class NodeStates {
         && node.getStatus().getState() == NodeState.NODE_STATE_DISCONNECTED;
   }
 
-  /// Whether the node is down, or its daemon has said that it stops. Unlike [#isRestarting], this
-  /// works at every feature level.
+  /// Whether the node is down, or its daemon has said that it stops.
   public static boolean isDownOrStopped(Node node) {
-    return isDown(node) || MessageCodes.of(node.getStatus()) == NodeCode.NODE_CODE_RESTARTING;
+    return isDown(node) || node.getStatus().getMessageCode() == NodeCode.NODE_CODE_RESTARTING;
   }
 
   /// The address from which the leader sees the node. Behind NAT, that is not the advertised one.

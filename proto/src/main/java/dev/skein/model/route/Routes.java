@@ -46,7 +46,7 @@ public final class Routes {
   public static final String ANY_HOST = "*";
 
   /// No client has this address.
-  static final String NOBODY = "0.0.0.0/32";
+  private static final String NOBODY = "0.0.0.0/32";
 
   /// Reserved names (RFC 6761, 6762 and 8375), and customary ones that are not in the public DNS.
   private static final List<String> PRIVATE_SUFFIXES =
@@ -98,8 +98,9 @@ public final class Routes {
     return renamed.build();
   }
 
-  /// Whether the route has an option that nodes and clients below `FEATURE_PROJECTS` don't know.
-  public static boolean hasNewerOptions(Route route) {
+  /// Whether the route has an option that advice must not repeat in a command. Some of these can
+  /// hold credentials, or characters that a shell would read.
+  public static boolean hasAdvancedOptions(Route route) {
     return route.hasRedirect()
         || route.getRequestHeadersCount() + route.getResponseHeadersCount() > 0
         || route.hasHsts()
@@ -107,12 +108,10 @@ public final class Routes {
         || route.hasMaintenance()
         || route.hasForwardAuth()
         || route.getHttps()
-        || route.getCompress();
-  }
-
-  /// Whether the route has an option that nodes and clients below `FEATURE_MEANINGS` don't know.
-  public static boolean hasNewestOptions(Route route) {
-    return route.getPreferLocal() || route.getAddSlash() || !route.getUserHeader().isEmpty();
+        || route.getCompress()
+        || route.getPreferLocal()
+        || route.getAddSlash()
+        || !route.getUserHeader().isEmpty();
   }
 
   /// Whether the replicas learn from a header who the route's user is.

@@ -13,9 +13,8 @@ public final class SecretVariables {
   /// Most bytes in all `NAME=value` of one task. Linux allows 128 KiB for one variable.
   public static final int BYTES_MAX = 120 << 10;
 
-  /// Added to the secrets of an assignment that has variables. An older worker ignores the
-  /// variables, but refuses to start a task without one of its files, and no manager sends this
-  /// one. It reports `secret NAME was removed`.
+  /// Leaders up to release 0.9.0 add this to the secrets of an assignment that has variables, and
+  /// journals keep it. It names no file, so a worker must skip it.
   public static final SecretReference OLDER_WORKER_GUARD =
       SecretReference.newBuilder()
           .setSecretId("secret-variables")

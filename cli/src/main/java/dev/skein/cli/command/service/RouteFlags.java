@@ -144,7 +144,7 @@ final class RouteFlags {
   }
 
   static JsonObject json(Route route) {
-    if (Routes.hasNewerOptions(route) || Routes.hasNewestOptions(route)) {
+    if (Routes.hasAdvancedOptions(route)) {
       return ProtoJson.toJson(route);
     }
     JsonObject json = new JsonObject();

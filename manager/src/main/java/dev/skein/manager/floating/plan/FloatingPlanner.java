@@ -91,6 +91,6 @@ public final class FloatingPlanner implements Planner {
         && report.getRefusal().isEmpty()
         && !NodeStates.isDown(node)
         && !NodeRequirements.isDrained(node)
-        && ClusterRoutes.serves(state, node);
+        && ClusterRoutes.isChosen(state, node);
   }
 }

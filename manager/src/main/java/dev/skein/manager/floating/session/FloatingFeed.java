@@ -6,7 +6,6 @@ import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.session.feed.NodeFeed;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.FloatingOrder;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
@@ -27,10 +26,8 @@ public final class FloatingFeed implements NodeFeed {
   }
 
   @Override
-  public void assigned(String nodeId, int featureLevel, ClusterState state) {
-    if (featureLevel >= Feature.FEATURE_PROJECTS_VALUE) {
-      send(nodeId, state);
-    }
+  public void assigned(String nodeId, ClusterState state) {
+    send(nodeId, state);
   }
 
   @Override

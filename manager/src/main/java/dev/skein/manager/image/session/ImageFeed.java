@@ -27,12 +27,11 @@ public final class ImageFeed implements NodeFeed {
     this.output = output;
   }
 
-  /// Notifies a node that holds images. An older release would not know the message.
+  /// Notifies a node that holds images.
   @Override
-  public void assigned(String nodeId, int featureLevel, ClusterState state) {
-    if (featureLevel >= Feature.FEATURE_MACHINES_VALUE
-        && (StoredImages.holdings(state, nodeId).findAny().isPresent()
-            || RegistryCopies.holdings(state, nodeId).findAny().isPresent())) {
+  public void assigned(String nodeId, ClusterState state) {
+    if (StoredImages.holdings(state, nodeId).findAny().isPresent()
+        || RegistryCopies.holdings(state, nodeId).findAny().isPresent()) {
       nudge(nodeId);
     }
   }

@@ -8,10 +8,8 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.service.state.SlotFailures;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAilment;
 import dev.skein.proto.v1.NodeCondition;
@@ -29,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Derives each ready node's conditions from the nodes' descriptions. A condition comes at once,
 /// and ends only after its cause has been gone for a while. A node that is not ready keeps its
-/// conditions, and an older node that reports nothing has none.
+/// conditions.
 public final class NodeConditionPlanner implements Planner {
   /// How long a condition outlasts its cause.
   public static final Duration LINGERING = Duration.ofSeconds(30);
@@ -43,8 +41,7 @@ public final class NodeConditionPlanner implements Planner {
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
-    if ((dirty.nodes().isEmpty() && !dirty.cluster())
-        || FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE) {
+    if (dirty.nodes().isEmpty() && !dirty.cluster()) {
       return plan.build();
     }
     var hasReports = state.nodes().values().stream().anyMatch(NodeConditionPlanner::missesPeers);

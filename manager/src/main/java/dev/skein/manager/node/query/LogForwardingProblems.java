@@ -5,8 +5,6 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_LOG_FORWARDING;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Problem;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,11 +27,6 @@ public final class LogForwardingProblems {
       var name = NodeNames.of(node);
       if (stats != null && !stats.getLogForwardingError().isEmpty()) {
         errors.put(name, stats.getLogForwardingError());
-      } else if (stats != null && FeatureLevels.level(node) < Feature.FEATURE_PROJECTS_VALUE) {
-        var cause = "Node %s runs an older version, which forwards no logs.".formatted(name);
-        var repair = "Upgrade it with \"skein swarm upgrade\".";
-        problems.add(
-            Problems.degraded(PROBLEM_TYPE_LOG_FORWARDING, "node", name, cause, repair).build());
       }
     }
     if (!errors.isEmpty()) {

@@ -12,7 +12,6 @@ import dev.skein.manager.route.acme.AcmeServer.Issued;
 import dev.skein.manager.route.acme.AcmeServer.Processing;
 import dev.skein.manager.route.acme.AcmeServer.Ready;
 import dev.skein.manager.route.dns.ChallengeRecords;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.proto.v1.AcmeAccount;
 import dev.skein.proto.v1.AcmeConfig;
 import dev.skein.proto.v1.Certificate;
@@ -172,7 +171,7 @@ final class AcmeOrderSteps {
     /// Returns the order after the CA has answered. A past outage does not lengthen later pauses.
     private CertificateOrder.Builder answered() {
       var next = order.toBuilder();
-      return MessageCodes.of(order) == OrderCode.ORDER_CODE_CA_UNAVAILABLE
+      return order.getProblemCode() == OrderCode.ORDER_CODE_CA_UNAVAILABLE
           ? next.clearFailures().clearProblem().clearProblemCode()
           : next;
     }
@@ -306,11 +305,9 @@ final class AcmeOrderSteps {
           .setFailures(failed.getFailures() + 1)
           .setFailedChecks(order.getFailedChecks() + (kind == Kind.INVALID ? 1 : 0))
           .setProblem(AcmeErrorText.words(failure, schedule.state()))
+          .setProblemCode(AcmeErrorText.code(failure))
           .setSettings(
               kind == Kind.INVALID || kind == Kind.RATE_LIMITED ? "" : schedule.settings());
-      if (MessageCodes.areStored(schedule.state().cluster())) {
-        failed.setProblemCode(AcmeErrorText.code(failure));
-      }
       if (kind == Kind.INVALID
           || kind == Kind.NO_ORDER
           || kind == Kind.NO_ACCOUNT

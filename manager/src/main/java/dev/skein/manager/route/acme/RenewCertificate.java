@@ -6,7 +6,6 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.proto.v1.OrderCode;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
@@ -36,7 +35,7 @@ public record RenewCertificate(String host, Instant now) implements Mutation.Wit
       return new AdmissionResult(certificate.getId(), List.of(), List.of());
     }
     var allowedAt =
-        MessageCodes.of(order) == OrderCode.ORDER_CODE_RATE_LIMITED
+        order.getProblemCode() == OrderCode.ORDER_CODE_RATE_LIMITED
             ? pauseEnd
             : Times.instant(certificate.getRenewAskedAt())
                 .plus(AcmeBackoff.betweenRequests(order, isFresh));

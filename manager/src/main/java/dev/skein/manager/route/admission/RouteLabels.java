@@ -4,7 +4,6 @@ import dev.skein.common.text.UserText;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.route.LabelRoutes;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.ServiceSpec;
 import java.util.ArrayList;
@@ -18,19 +17,16 @@ public final class RouteLabels {
   /// Returns the spec with the routes of its labels, and with the ports for all its routes. A label
   /// that made no route when it was set stays a plain label until it changes.
   ///
-  /// @param level the cluster's feature level
   /// @param before the default instance for a new service
-  public static ServiceSpec applied(
-      int level, ServiceSpec before, ServiceSpec spec, List<String> warnings) throws Rejection {
+  public static ServiceSpec applied(ServiceSpec before, ServiceSpec spec, List<String> warnings)
+      throws Rejection {
     var routes = new ArrayList<>(spec.getRoutesList());
     routes.removeIf(Route::getFromLabel);
     var keys = spec.getLabelsMap().keySet().stream().filter(LabelRoutes::isKey).sorted().toList();
     for (var key : keys) {
       var text = spec.getLabelsOrThrow(key);
       var name = "label " + UserText.oneLine(key);
-      if (level < Feature.FEATURE_MACHINES_VALUE) {
-        warnings.add(name + " makes no route: update skein on all managers, then set it again");
-      } else if (text.equals(before.getLabelsMap().get(key))
+      if (text.equals(before.getLabelsMap().get(key))
           && !LabelRoutes.makesOneOf(before.getRoutesList(), text)) {
         warnings.add(name + " makes no route: if it should, remove it and add it again");
       } else {
@@ -41,9 +37,9 @@ public final class RouteLabels {
   }
 
   /// Works like [#applied], for a spec that admission has yet to validate.
-  public static ServiceSpec expected(int level, ServiceSpec before, ServiceSpec spec) {
+  public static ServiceSpec expected(ServiceSpec before, ServiceSpec spec) {
     try {
-      return applied(level, before, spec, new ArrayList<>());
+      return applied(before, spec, new ArrayList<>());
     } catch (Rejection wrongLabel) {
       return spec;
     }

@@ -2,25 +2,19 @@ package dev.skein.manager.route.admission;
 
 import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
-import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.common.text.LetterCase;
 import dev.skein.common.text.UserText;
 import dev.skein.manager.mutation.DurationRules;
 import dev.skein.manager.mutation.SpecLimits;
-import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RedirectLoops;
-import dev.skein.manager.route.state.RouteProxies;
-import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.route.RouteCheck;
 import dev.skein.model.route.Routes;
 import dev.skein.model.service.Mode;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.ServiceSpec;
@@ -33,8 +27,6 @@ import org.jspecify.annotations.Nullable;
 
 /// Validates the routes of a service.
 public final class RouteRules {
-  private static final int NODES_SHOWN = 10;
-
   private RouteRules() {}
 
   /// Checks the rules that need no cluster state.
@@ -109,14 +101,7 @@ public final class RouteRules {
                 + " certificate=SECRET or tls=internal",
             Routes.address(route), RouteCheck.NO_WILDCARD);
       }
-      // An older leader would refuse every later update of the service.
-      if (route.getHost().contains("_")
-          && FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
-        throw precondition(
-            "not all managers accept an underscore in a route's host yet: update skein on them");
-      }
     }
-    requireNewerNodes(state, id, spec);
     var others = ClusterRoutes.ownerIds(state).stream().filter(each -> !each.equals(id)).count();
     if (others + spec.getRoutesCount() > StateLimits.ROUTES) {
       throw exhausted("the cluster may have %d routes: remove some first", StateLimits.ROUTES);
@@ -130,24 +115,6 @@ public final class RouteRules {
     }
   }
 
-  /// A host that has such options already never blocks an update.
-  private static void requireNewerNodes(ClusterState state, String id, ServiceSpec spec)
-      throws Rejection {
-    var hosts = RouteProxies.hostsWithNewerOptions(spec.getRoutesList());
-    hosts.removeAll(RouteProxies.hostsWithNewerOptions(RouteReferences.of(state.service(id))));
-    if (hosts.isEmpty()) {
-      return;
-    }
-    var old = RouteProxies.nodes(state).stream().filter(RouteProxies::isOlder).map(NodeNames::of);
-    var names = String.join(", ", old.limit(NODES_SHOWN).toList());
-    if (!names.isEmpty()) {
-      throw precondition(
-          "some nodes are too old for the options of route %s: update skein on %s, or leave them"
-              + " out with \"skein swarm update --route-nodes LABEL\"",
-          hosts.first(), names);
-    }
-  }
-
   /// Returns the name of a service that has routes once this service has its spec, or null.
   private static @Nullable String anyOwner(ClusterState state, String id, ServiceSpec spec) {
     return ClusterRoutes.ownerIds(state).stream()
@@ -156,26 +123,6 @@ public final class RouteRules {
         .map(state::service)
         .map(service -> service.getSpec().getName())
         .orElse(spec.getRoutesCount() > 0 ? spec.getName() : null);
-  }
-
-  private static List<String> ofOlderNodes(ClusterState state, ServiceSpec spec) {
-    var ports = spec.getEndpointSpec().getPortsList();
-    if (ports.stream().allMatch(port -> port.getOptions().getAllowCount() == 0)
-        && spec.getRoutesList().stream().allMatch(route -> route.getUserHeader().isEmpty())) {
-      return List.of();
-    }
-    var old =
-        state.nodes().values().stream()
-            .filter(node -> node.getDescription().hasPlatform())
-            .filter(node -> FeatureLevels.level(node) < Feature.FEATURE_MEANINGS_VALUE)
-            .map(NodeNames::of)
-            .toList();
-    return old.isEmpty()
-        ? List.of()
-        : List.of(
-            "some nodes are too old for a port's allow and a route's user-header, and refuse all"
-                + " clients there: update skein on "
-                + UserText.some(old, NODES_SHOWN));
   }
 
   public static List<String> warnings(
@@ -194,7 +141,6 @@ public final class RouteRules {
           "a container's label makes no route: give skein.route to the service, with --label"
               + " (--label-add in \"service update\") or under deploy.labels");
     }
-    warnings.addAll(ofOlderNodes(state, spec));
     if (isOnHostNetwork
         && spec.getEndpointSpec().getPortsList().stream()
             .anyMatch(port -> port.getOptions().getAllowCount() > 0)) {
@@ -230,26 +176,11 @@ public final class RouteRules {
             warnings.add(
                 "%s gets no certificate that browsers trust until you agree to the CA's terms: run \"skein swarm update --acme-agree-terms --acme-email ADDRESS\""
                     .formatted(route.getHost())));
-    var chosen =
-        state.nodes().values().stream()
-            .filter(node -> ClusterRoutes.isChosen(state, node))
-            .toList();
-    if (chosen.isEmpty() && !config.getNodeLabel().isEmpty()) {
+    if (!config.getNodeLabel().isEmpty()
+        && state.nodes().values().stream().noneMatch(node -> ClusterRoutes.isChosen(state, node))) {
       warnings.add(
           "no node serves routes: run \"skein node update --label-add %s NODE\""
               .formatted(config.getNodeLabel()));
-    }
-    // Managers learn a node's platform and level when it first connects.
-    var old =
-        chosen.stream()
-            .filter(node -> node.getDescription().hasPlatform())
-            .filter(node -> !ClusterRoutes.serves(state, node))
-            .map(NodeNames::of)
-            .limit(NODES_SHOWN)
-            .toList();
-    if (!old.isEmpty()) {
-      warnings.add(
-          "some nodes are too old to serve routes: update skein on " + String.join(", ", old));
     }
     return warnings;
   }

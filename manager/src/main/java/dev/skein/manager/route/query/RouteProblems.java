@@ -108,7 +108,7 @@ public final class RouteProblems {
           Problems.failing(
               PROBLEM_TYPE_PROXY_DOWN, "cluster", "routes", ofAll.cause(), ofAll.repair());
       state.nodes().values().stream()
-          .filter(node -> ClusterRoutes.serves(state, node) && NodeStates.isDown(node))
+          .filter(node -> ClusterRoutes.isChosen(state, node) && NodeStates.isDown(node))
           .findFirst()
           .ifPresent(
               down -> problem.setCausedBy(Problems.id(PROBLEM_TYPE_NODE_DOWN, NodeNames.of(down))));

@@ -5,7 +5,6 @@ import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.session.feed.NodeFeed;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.RoutingUpdate;
 import dev.skein.proto.v1.TableVersion;
 import dev.skein.state.ClusterState;
@@ -60,15 +59,13 @@ public final class RoutingFeed implements NodeFeed {
     content = new RoutingContent(from);
   }
 
-  /// Sends a node what it lacks, and the changes from now on. An older release gets nothing.
-  public void subscribe(String nodeId, int featureLevel, TableVersion known) {
-    if (featureLevel >= Feature.FEATURE_MACHINES_VALUE) {
-      subscribed.add(nodeId);
-      if (serves(nodeId)) {
-        begin(nodeId, known);
-      } else {
-        send(nodeId, NOTHING);
-      }
+  /// Sends a node what it lacks, and the changes from now on.
+  public void subscribe(String nodeId, TableVersion known) {
+    subscribed.add(nodeId);
+    if (serves(nodeId)) {
+      begin(nodeId, known);
+    } else {
+      send(nodeId, NOTHING);
     }
   }
 
@@ -84,7 +81,6 @@ public final class RoutingFeed implements NodeFeed {
     tell(nodeId, content.since(known));
   }
 
-  /// Uses the session's feature level, as the mesh's table does, because the stored level may lag.
   private boolean serves(String nodeId) {
     var node = state.node(nodeId);
     return node != null && ClusterRoutes.isChosen(state, node);

@@ -2,7 +2,6 @@ package dev.skein.manager.route.state;
 
 import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.model.route.RouteText;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Certificate;
@@ -187,7 +186,7 @@ public record CertificateStatus(
           "the CA's terms are not agreed to",
           "run \"skein swarm update --acme-agree-terms" + " --acme-email ADDRESS\"");
     }
-    if (state.nodes().values().stream().noneMatch(node -> ClusterRoutes.serves(state, node))) {
+    if (state.nodes().values().stream().noneMatch(node -> ClusterRoutes.isChosen(state, node))) {
       return new Cause(
           true, "waits for a serving node", "no node serves routes, so none can answer the CA");
     }
@@ -207,7 +206,7 @@ public record CertificateStatus(
     var next = Times.instant(order.getNextAttemptAt());
     var when = next.isAfter(now) ? "at " + next.truncatedTo(ChronoUnit.SECONDS) : "due now";
     var advice =
-        MessageCodes.of(order) == OrderCode.ORDER_CODE_DNS_RECORD_MISSING
+        order.getProblemCode() == OrderCode.ORDER_CODE_DNS_RECORD_MISSING
             ? "after a repair, run \"skein route renew\""
             : "";
     return new Cause(

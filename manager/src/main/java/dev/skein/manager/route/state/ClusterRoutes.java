@@ -2,11 +2,9 @@ package dev.skein.manager.route.state;
 
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.access.ApiToken;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.route.AuthAddress;
 import dev.skein.model.route.RouteText;
 import dev.skein.model.route.Routes;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteTls;
@@ -82,12 +80,8 @@ public final class ClusterRoutes {
     return state.clusterOrEmpty().getSpec().getRouting();
   }
 
-  /// Whether the node serves routes, and so gets their keys.
-  public static boolean serves(ClusterState state, Node node) {
-    return FeatureLevels.level(node) >= Feature.FEATURE_MACHINES_VALUE && isChosen(state, node);
-  }
-
-  /// Whether the node has the label for serving routes. Only managers set such labels.
+  /// Whether the node has the label for serving routes, and so gets their keys. Only managers set
+  /// such labels.
   public static boolean isChosen(ClusterState state, Node node) {
     return isChosen(config(state), node);
   }

@@ -1,20 +1,15 @@
 package dev.skein.manager.route.state;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.Ports;
 import dev.skein.model.node.NodePorts;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.route.Routes;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Protocol;
-import dev.skein.proto.v1.Route;
 import dev.skein.state.ClusterState;
 import java.util.List;
 import java.util.Objects;
-import java.util.SortedSet;
-import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /// Says which nodes' proxies do not serve the routes, by the nodes' descriptions. Pure.
@@ -29,7 +24,7 @@ public final class RouteProxies {
   /// Works like [#nodes], but includes the nodes that leave a port of the routes to others.
   public static List<Node> chosen(ClusterState state) {
     return state.nodes().values().stream()
-        .filter(node -> !NodeStates.isDown(node) && ClusterRoutes.serves(state, node))
+        .filter(node -> !NodeStates.isDown(node) && ClusterRoutes.isChosen(state, node))
         .toList();
   }
 
@@ -44,7 +39,7 @@ public final class RouteProxies {
       return new RouteFault(
           "No node serves routes.",
           label.isEmpty()
-              ? "Each node is down or too old: see \"skein node ls\"."
+              ? "Each node is down: see \"skein node ls\"."
               : "Give a ready node the label: \"skein node update --label-add %s NODE\"."
                   .formatted(label),
           false);
@@ -99,35 +94,6 @@ public final class RouteProxies {
         }
       }
     }
-    return isOlder(node) ? ofOlder(state, name) : null;
-  }
-
-  /// Whether the node does not know [some options][Routes#hasNewerOptions] of routes.
-  public static boolean isOlder(Node node) {
-    return FeatureLevels.level(node) < Feature.FEATURE_PROJECTS_VALUE;
-  }
-
-  public static SortedSet<String> hostsWithNewerOptions(List<Route> routes) {
-    var hosts = new TreeSet<String>();
-    routes.stream().filter(Routes::hasNewerOptions).forEach(route -> hosts.add(route.getHost()));
-    return hosts;
-  }
-
-  private static @Nullable RouteFault ofOlder(ClusterState state, String name) {
-    var hosts = hostsWithNewerOptions(RouteReferences.all(state));
-    String cause;
-    if (ClusterRoutes.config(state).getProxyProtocolFromCount() > 0) {
-      cause = "the PROXY protocol, and refuses the balancers' clients";
-    } else if (!hosts.isEmpty()) {
-      cause =
-          "the options of the routes of %s%s, and answers them with the status 403"
-              .formatted(hosts.first(), hosts.size() > 1 ? " and other hosts" : "");
-    } else {
-      return null;
-    }
-    return new RouteFault(
-        "Node %s is too old for %s.".formatted(name, cause),
-        "Update skein on it, or leave it out with \"skein swarm update --route-nodes LABEL\".",
-        false);
+    return null;
   }
 }

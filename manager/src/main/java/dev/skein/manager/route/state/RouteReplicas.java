@@ -184,12 +184,10 @@ public record RouteReplicas(ClusterState state, Service service, List<Task> task
     }
     if (probe.getListeningCount() != 1
         || route.getFromLabel()
-        || Routes.hasNewerOptions(route)
-        || Routes.hasNewestOptions(route)) {
+        || Routes.hasAdvancedOptions(route)) {
       return listen + ", or change the route's port." + logs;
     }
-    // The command replaces the route, so it must repeat options such as a password. The newer
-    // options can hold credentials, and characters that a shell would read.
+    // The command replaces the route, so it must repeat options such as a password.
     var changed = RouteText.format(route.toBuilder().setTargetPort(probe.getListening(0)).build());
     return listen
         + ", or change the route in the stack's file or with \"skein service update --route-add %s %s\"."

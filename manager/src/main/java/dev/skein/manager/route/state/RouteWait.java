@@ -2,9 +2,7 @@ package dev.skein.manager.route.state;
 
 import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.route.Routes;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
@@ -32,23 +30,20 @@ public record RouteWait(String message, Duration left) {
     var left = left(changed, RouteReplicas.PATIENCE, replicas.now());
     return Stream.concat(
             Stream.of(of(routes.getFirst(), RouteProxies.ofAll(state), left)),
-            routes.stream().map(route -> of(state, replicas, route, changed)))
+            routes.stream().map(route -> of(replicas, route, changed)))
         .filter(Objects::nonNull)
         .max(Comparator.comparing(RouteWait::left))
         .orElse(null);
   }
 
-  private static @Nullable RouteWait of(
-      ClusterState state, RouteReplicas replicas, Route route, Instant changed) {
+  private static @Nullable RouteWait of(RouteReplicas replicas, Route route, Instant changed) {
     var fault = replicas.fault(route);
     if (fault != null) {
       var started = lastStart(replicas.silent(route).stream(), Instant.EPOCH);
       return of(route, fault, left(started, RouteReplicas.PATIENCE, replicas.now()));
     }
     var unprobed =
-        replicas.tasks().stream()
-            .filter(task -> RouteReplicas.probe(task, route) == null && isProbed(state, task))
-            .toList();
+        replicas.tasks().stream().filter(task -> RouteReplicas.probe(task, route) == null).toList();
     // A route can be newer than its tasks.
     var left = left(lastStart(unprobed.stream(), changed), FIRST_PROBE, replicas.now());
     return route.hasRedirect() || unprobed.isEmpty() || left.isZero()
@@ -66,14 +61,6 @@ public record RouteWait(String message, Duration left) {
             ? "waits for route %s: %s".formatted(Routes.address(route), fault.cause())
             : "route %s does not answer: %s".formatted(Routes.address(route), fault.text());
     return new RouteWait(UserText.oneLine(message), waits ? left : Duration.ZERO);
-  }
-
-  /// Older nodes probe nothing, and older managers can't store the results.
-  private static boolean isProbed(ClusterState state, Task task) {
-    var node = state.node(task.getNodeId());
-    return node != null
-        && Math.min(FeatureLevels.level(node), FeatureLevels.level(state.cluster()))
-            >= Feature.FEATURE_PROJECTS_VALUE;
   }
 
   private static Instant lastStart(Stream<Task> tasks, Instant earliest) {

@@ -201,8 +201,8 @@ public final class CallerInterceptor implements ServerInterceptor {
     return certified.outOfDate() == null && present(certified).isManager();
   }
 
-  /// Only a manager may vouch for a user. One that names none asks for itself or runs an older
-  /// program, whose users are all admins. Null for a token that is not valid.
+  /// Only a manager may vouch for a user. One that names none asks for itself. Null for a token
+  /// that is not valid.
   private @Nullable Principal principal(Caller caller, @Nullable Principal vouchedFor) {
     if (caller.isManager() && vouchedFor != null) {
       var tokenId = vouchedFor.getTokenId();

@@ -3,7 +3,6 @@ package dev.skein.manager.service.admission;
 import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.admission.VmRules;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.service.ServiceCounts;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.ServiceSpec;
@@ -28,8 +27,7 @@ public final class OfflineSpecCheck {
   public static Optional<String> problem(ServiceSpec spec) {
     return problemOf(() ->
         ServiceSpecRules.check(
-            RouteLabels.expected(
-                FeatureLevels.PROGRAM, ServiceSpec.getDefaultInstance(), tidied(spec))));
+            RouteLabels.expected(ServiceSpec.getDefaultInstance(), tidied(spec))));
   }
 
   /// Returns the first reason for which managers would refuse some settings of a VM.

@@ -29,7 +29,6 @@ import dev.skein.manager.vm.admission.VmImageRules;
 import dev.skein.manager.volume.admission.StandbyRules;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.BackupRepositories;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.code.MessageCodes;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.network.Ports;
@@ -74,8 +73,7 @@ public final class ServiceAdmission {
     var given = ServiceCounts.filled(request.getSpec());
     var spec = ServiceNetworkRules.resolved(state, ContainerRules.withoutEmptySettings(given));
     var warnings = new ArrayList<String>();
-    var level = FeatureLevels.level(state.cluster());
-    spec = RouteLabels.applied(level, ServiceSpec.getDefaultInstance(), spec, warnings);
+    spec = RouteLabels.applied(ServiceSpec.getDefaultInstance(), spec, warnings);
     spec = BackupRepositories.filled(state, ServiceSpec.getDefaultInstance(), spec);
     spec = VmImageRules.filled(state, ServiceSpec.getDefaultInstance(), spec);
     ServiceSpecRules.check(spec);
@@ -144,9 +142,7 @@ public final class ServiceAdmission {
                 ? UpdateStates.previousSpec(service)
                 : ContainerRules.withoutEmptySettings(given));
     if (!request.getRollback()) {
-      spec =
-          RouteLabels.applied(
-              FeatureLevels.level(state.cluster()), service.getSpec(), spec, warnings);
+      spec = RouteLabels.applied(service.getSpec(), spec, warnings);
       spec = VmImageRules.filled(state, service.getSpec(), spec);
     }
     spec = BackupRepositories.filled(state, service.getSpec(), spec);

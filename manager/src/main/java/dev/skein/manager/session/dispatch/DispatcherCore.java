@@ -18,7 +18,6 @@ import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Heartbeat;
 import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.Node;
@@ -142,7 +141,6 @@ public final class DispatcherCore {
       end(earlier, Status.Code.ABORTED, "the node has opened another session", now);
     }
     var opened = new NodeSession(session, nodeId, ids.next());
-    opened.featureLevel = hello.getDescription().getFeatureLevel();
     opened.hasRoutes = servesRoutes(opened);
     sessions.open(opened);
     heartbeats.opened(nodeId, hello.getAddr(), source, now);
@@ -155,16 +153,16 @@ public final class DispatcherCore {
     described(nodeId, hello.getDescription());
     sessions.accept(opened, timing.period());
     var known = hello.getTables();
-    tunnel.subscribe(nodeId, opened.featureLevel, known.getTunnel());
+    tunnel.subscribe(nodeId, known.getTunnel());
     networks.subscribe(nodeId, hello.getDescription(), known.getNetworks());
     sessions.send(opened, DispatcherMessage.newBuilder().setNode(node));
     sessions.send(opened, DispatcherMessage.newBuilder().setManagers(managers));
-    routing.subscribe(nodeId, opened.featureLevel, known.getRouting());
-    feeds.forEach(feed -> feed.opened(nodeId, opened.featureLevel));
+    routing.subscribe(nodeId, known.getRouting());
+    feeds.forEach(feed -> feed.opened(nodeId));
     sessions.assignAll(opened, state);
     sessions.sendMesh(opened, mesh, mesh.since(known.getMesh(), opened.hasRoutes));
     drains.opened(state, nodeId);
-    feeds.forEach(feed -> feed.assigned(nodeId, opened.featureLevel, state));
+    feeds.forEach(feed -> feed.assigned(nodeId, state));
     try {
       reports.takeStatuses(opened, hello.getTasksList(), now);
     } catch (StatusException refused) {
@@ -433,9 +431,7 @@ public final class DispatcherCore {
 
   private boolean servesRoutes(NodeSession session) {
     var node = state.node(session.nodeId);
-    return session.featureLevel >= Feature.FEATURE_MACHINES_VALUE
-        && node != null
-        && ClusterRoutes.isChosen(state, node);
+    return node != null && ClusterRoutes.isChosen(state, node);
   }
 
   /// A node that begins or ceases to serve routes gets the whole table anew.
@@ -478,6 +474,7 @@ public final class DispatcherCore {
         list.setLogs(cluster.getSpec().getLogs());
       }
     }
+    // An agent takes a saved list without ids for one from the first release.
     state.nodes().values().stream()
         .filter(node -> !node.getManagerStatus().getAddr().isEmpty())
         .sorted(Comparator.comparing(node -> !node.getId().equals(selfNodeId)))
@@ -511,9 +508,7 @@ public final class DispatcherCore {
     // Mesh first: the table must drop a task before its node is told to stop it.
     var update = mesh.changed(sessions.all().size(), now);
     if (update != null) {
-      sessions
-          .all()
-          .forEach(each -> sessions.sendMesh(each, mesh, update.forLevel(each.featureLevel)));
+      sessions.all().forEach(each -> sessions.sendMesh(each, mesh, update));
     }
     // A node must know that a migration has switched before it loses or gets the task.
     feeds.forEach(feed -> feed.flush(now));

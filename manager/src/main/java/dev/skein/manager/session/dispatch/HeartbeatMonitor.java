@@ -7,7 +7,6 @@ import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeCode;
 import dev.skein.proto.v1.NodeDescription;
@@ -185,7 +184,7 @@ final class HeartbeatMonitor {
   /// Notes the beginning and the end of a copy of a node that has just been heard.
   void lookForCopy(@Nullable Node node, Instant now) {
     var entry = node == null || !copies.concerns(node) ? null : entries.get(node.getId());
-    if (node != null && entry != null && writer.canStore(Feature.FEATURE_MEANINGS_VALUE)) {
+    if (node != null && entry != null) {
       entry.copyAddr = copies.address(node, entry.heardAt, timing.period(), now);
       if (!entry.copyAddr.equals(node.getStatus().getCopyAddr())) {
         writes.mark(node.getId());
@@ -214,19 +213,14 @@ final class HeartbeatMonitor {
   }
 
   /// Records that a node's host shuts down. The node stays up meanwhile, because its stopping tasks
-  /// need their networks. A cluster with older managers can't store that, so there the node is down
-  /// at once.
+  /// need their networks.
   void shutsDown(String nodeId) {
     var entry = entries.get(nodeId);
     if (entry == null) {
       return;
     }
     entry.shuttingDown = true;
-    if (writer.canStore(Feature.FEATURE_MACHINES_VALUE)) {
-      setState(nodeId, entry, entry.state, "the machine is shutting down");
-    } else {
-      markShutDown(nodeId, entry);
-    }
+    setState(nodeId, entry, entry.state, "the machine is shutting down");
   }
 
   /// Records that a node's daemon stops while its tasks go on. The node takes no new tasks, and is

@@ -12,16 +12,12 @@ import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.session.feed.TableHistory;
 import dev.skein.manager.session.network.LostTasks;
 import dev.skein.model.access.ApiToken;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.model.network.Ports;
 import dev.skein.model.node.NodeStates;
-import dev.skein.model.route.OlderProxies;
 import dev.skein.model.route.Routes;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
-import dev.skein.proto.v1.Cluster;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
@@ -51,7 +47,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -92,16 +87,6 @@ final class MeshTable {
   // Shared by all sessions that open before the table changes.
   private @Nullable List<MeshUpdate> complete;
 
-  /// The changed services, in parts.
-  ///
-  /// @param whole with all their endpoints
-  /// @param partial with only the changed endpoints, where those are fewer
-  record Broadcast(List<MeshUpdate> whole, List<MeshUpdate> partial) {
-    List<MeshUpdate> forLevel(int level) {
-      return level >= Feature.FEATURE_PROJECTS_VALUE ? partial : whole;
-    }
-  }
-
   MeshTable(ClusterState state) {
     reset(state);
   }
@@ -120,10 +105,6 @@ final class MeshTable {
     for (var change : commit.changes()) {
       if (change.is(Kinds.CLUSTER) || change.is(Kinds.NODE)) {
         dirty.add(Routes.API_SERVICE);
-      }
-      if (change.of(Kinds.CLUSTER) instanceof ObjectChange<Cluster>(_, var before, var after)
-          && FeatureLevels.level(before) != FeatureLevels.level(after)) {
-        dirty.addAll(services.keySet());
       }
       if (change.is(Kinds.STACK) || (change.is(Kinds.SERVICE) && services.containsKey(HELD))) {
         dirty.add(HELD);
@@ -266,14 +247,12 @@ final class MeshTable {
     var spec = service.getSpec();
     if (!service.getPendingDelete()) {
       mesh.addAllRoutes(spec.getRoutesList());
-      if (FeatureLevels.level(state.cluster()) >= Feature.FEATURE_PROJECTS_VALUE) {
-        var seen = new HashSet<RouteTarget>();
-        spec.getRoutesList().stream()
-            .filter(route -> !route.hasRedirect())
-            .map(Routes::target)
-            .filter(target -> seen.add(target.toBuilder().clearHost().build()))
-            .forEach(mesh::addRouteTargets);
-      }
+      var seen = new HashSet<RouteTarget>();
+      spec.getRoutesList().stream()
+          .filter(route -> !route.hasRedirect())
+          .map(Routes::target)
+          .filter(target -> seen.add(target.toBuilder().clearHost().build()))
+          .forEach(mesh::addRouteTargets);
     }
     // The ports of removed routes stay, for the requests that are under way.
     var targets = new LinkedHashSet<>(spec.getEndpointSpec().getRoutePortsList());
@@ -385,22 +364,6 @@ final class MeshTable {
         && !(ServicePorts.isHostMode(port) && !port.getHostAddr().isEmpty());
   }
 
-  /// The update for a node of this feature level. An older program would open a port with an
-  /// address on all addresses. It still gets the endpoints, because drains wait for every node's
-  /// answer.
-  static MeshUpdate atLevel(int level, MeshUpdate update) {
-    if (level >= Feature.FEATURE_MACHINES_VALUE) {
-      return OlderProxies.table(level, update);
-    }
-    var older = OlderProxies.withoutLimitedPorts(update).toBuilder();
-    for (var service : older.getServicesBuilderList()) {
-      var open =
-          service.getPortsList().stream().filter(port -> port.getHostAddr().isEmpty()).toList();
-      service.clearPorts().addAllPorts(open);
-    }
-    return older.build();
-  }
-
   /// The update for a node that serves no routes.
   static MeshUpdate withoutRoutes(MeshUpdate update) {
     if (update.getServicesList().stream().allMatch(service -> service.getRoutesCount() == 0)) {
@@ -426,7 +389,7 @@ final class MeshTable {
   /// What a node with this version lacks, which is everything if the version is unknown.
   List<MeshUpdate> since(TableVersion known, boolean hasRoutes) {
     var missed = history.changesSince(known, hasRoutes ? 1 : 0);
-    return missed == null ? complete() : update(missed, MeshTable::partial);
+    return missed == null ? complete() : update(missed);
   }
 
   /// The whole table.
@@ -472,8 +435,8 @@ final class MeshTable {
     return parts;
   }
 
-  /// The changes since the last broadcast; null when none are to be sent now.
-  @Nullable Broadcast changed(int sessions, Instant now) {
+  /// The changes since the last broadcast, in parts; null when none are to be sent now.
+  @Nullable List<MeshUpdate> changed(int sessions, Instant now) {
     if (unsent.isEmpty() || now.isBefore(quietUntil)) {
       return null;
     }
@@ -483,22 +446,20 @@ final class MeshTable {
             .mapToLong(service -> service.getEndpointsCount() + service.getRoutesCount())
             .sum();
     quietUntil = now.plus(Duration.ofNanos(endpoints * sessions * PACE_NANOS));
-    var broadcast =
-        new Broadcast(update(unsent, (service, _) -> service), update(unsent, MeshTable::partial));
+    var broadcast = update(unsent);
     unsent.clear();
     return broadcast;
   }
 
   /// @param changes the ids of the changed endpoints of each changed service
-  private List<MeshUpdate> update(
-      Map<String, Set<String>> changes, BiFunction<MeshService, Set<String>, MeshService> form) {
+  private List<MeshUpdate> update(Map<String, Set<String>> changes) {
     var update = MeshUpdate.newBuilder();
     changes.forEach((id, changed) -> {
       var service = services.get(id);
       if (service == null) {
         update.addRemoved(id);
       } else {
-        update.addServices(form.apply(service, changed));
+        update.addServices(partial(service, changed));
       }
     });
     return parts(update.build());

@@ -14,7 +14,6 @@ import dev.skein.proto.v1.ContainerNetwork;
 import dev.skein.proto.v1.ContainerStatus;
 import dev.skein.proto.v1.DiscreteGenericResource;
 import dev.skein.proto.v1.EngineDescription;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.HealthState;
@@ -28,12 +27,9 @@ import dev.skein.proto.v1.NodeInterface;
 import dev.skein.proto.v1.NodePart;
 import dev.skein.proto.v1.NodeTunnel;
 import dev.skein.proto.v1.Platform;
-import dev.skein.proto.v1.PortConfig;
-import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.RouteProbe;
 import dev.skein.proto.v1.RouteProbeResult;
-import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.TaskStatusUpdate;
@@ -348,14 +344,15 @@ record NodeReportSanitizer(ReportSanitizer intake) {
 
   // ---- Task statuses
 
-  /// Returns the update's sanitized status with the update's code, if this version knows that code.
+  /// Returns the update's sanitized status with the update's code. If that code is absent or
+  /// unknown, it is derived from the error: release 0.9.0 loses the codes of tasks in its journal.
   @Nullable TaskStatus status(TaskStatusUpdate update) {
     var status = status(update.getStatus());
-    return status == null
-            || update.getErrCodeValue() == 0
-            || update.getErrCode() == TaskCode.UNRECOGNIZED
-        ? status
-        : status.toBuilder().setErrCode(update.getErrCode()).build();
+    if (status == null) {
+      return null;
+    }
+    var reported = status.toBuilder().setErrCodeValue(update.getErrCodeValue()).build();
+    return reported.toBuilder().setErrCode(MessageCodes.of(reported)).build();
   }
 
   /// Returns the sanitized status, or null if this version does not know the state.
@@ -416,35 +413,5 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     told.getListeningList().stream().limit(LISTENING_PORTS).forEach(taken::addListening);
     told.getLoopbackList().stream().limit(LISTENING_PORTS).forEach(taken::addLoopback);
     return taken.setResult(told.getResult()).setAssignedPort(told.getAssignedPort()).build();
-  }
-
-  /// Converts the status to a form that a cluster of this feature level can store.
-  static TaskStatus atLevel(int level, TaskStatus status) {
-    if (MessageCodes.areStored(level)) {
-      return status;
-    }
-    var older = status.toBuilder().clearErrCode();
-    if (level >= Feature.FEATURE_PROJECTS_VALUE) {
-      return older.build();
-    }
-    older.clearRouteProbes().clearGuest();
-    if (older.hasVm()) {
-      older.getVmBuilder().getHardwareBuilder().clearTpm().clearSecureBoot();
-      older.getVmBuilder().clearUuid().clearCards();
-    }
-    if (level >= Feature.FEATURE_MACHINES_VALUE) {
-      return older.build();
-    }
-    older.clearPorts().clearVm();
-    status.getPortsList().stream()
-        .filter(port ->
-            level >= Feature.FEATURE_OPERATIONS_VALUE
-                || port.getProtocol() != Protocol.PROTOCOL_SCTP)
-        .map(port -> port.toBuilder().clearHostAddr().build())
-        .forEach(older::addPorts);
-    if (level < Feature.FEATURE_NETWORKS_VALUE) {
-      older.getPortsBuilderList().forEach(PortConfig.Builder::clearTaskAddr);
-    }
-    return older.build();
   }
 }

@@ -16,9 +16,6 @@ final class NodeSession {
   final String nodeId;
   final String id;
 
-  /// The feature level of the node's program.
-  int featureLevel;
-
   /// Whether the node's mesh table has the routes.
   boolean hasRoutes;
 

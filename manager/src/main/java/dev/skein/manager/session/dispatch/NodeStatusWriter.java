@@ -4,10 +4,8 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.session.network.PeerAddressConflicts;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.ChangeSet;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
@@ -49,11 +47,6 @@ final class NodeStatusWriter {
     tunnelPhase = ClusterTunnel.phase(state);
   }
 
-  /// Whether all managers can store the fields of this feature level.
-  boolean canStore(int level) {
-    return featureLevel >= level;
-  }
-
   /// The node objects to write now, as change sets by proposal number.
   ///
   /// @param number supplies the next proposal number
@@ -80,14 +73,14 @@ final class NodeStatusWriter {
     var status = entry.isDecided ? decidedStatus(entry, node, now) : node.getStatus();
     if (entry.heardAt != null) {
       status = status.toBuilder().clearAwaitedSince().build();
-    } else if (entry.awaitedSince != null && featureLevel >= Feature.FEATURE_MEANINGS_VALUE) {
+    } else if (entry.awaitedSince != null) {
       status = status.toBuilder().setAwaitedSince(Times.timestamp(entry.awaitedSince)).build();
     }
     var addr = entry.addr;
     if (addr != null && !addr.isEmpty() && !status.getAddr().equals(addr)) {
       status = status.toBuilder().setAddr(addr).build();
     }
-    if (addr != null && featureLevel >= Feature.FEATURE_PROJECTS_VALUE) {
+    if (addr != null) {
       status = status.toBuilder().setSeenAddr(entry.seenAddr).build();
     }
     if (entry.copyAddr != null) {
@@ -101,9 +94,6 @@ final class NodeStatusWriter {
       description.getAllFields().keySet().stream()
           .filter(field -> FeatureLevels.needs(field) > featureLevel)
           .forEach(wanted.getDescriptionBuilder()::clearField);
-      if (featureLevel < Feature.FEATURE_MEANINGS_VALUE && wanted.getDescription().hasVm()) {
-        wanted.getDescriptionBuilder().getVmBuilder().clearCpuFlags();
-      }
     }
     if (entry.isDecided && entry.state == NodeState.NODE_STATE_READY) {
       wanted.clearCertificateRenewedFrom();
@@ -118,18 +108,14 @@ final class NodeStatusWriter {
         NodeStatus.newBuilder(status)
             .setState(entry.state)
             .setMessage(entry.message)
+            .setMessageCode(entry.code)
             .setShuttingDown(entry.shuttingDown && entry.state != NodeState.NODE_STATE_DOWN);
-    if (MessageCodes.areStored(featureLevel)) {
-      next.setMessageCode(entry.code);
-    }
-    if (featureLevel >= Feature.FEATURE_MEANINGS_VALUE) {
-      next.setHostAnswers(entry.state == NodeState.NODE_STATE_DOWN && hosts.answers(node.getId()));
-    }
+    next.setHostAnswers(entry.state == NodeState.NODE_STATE_DOWN && hosts.answers(node.getId()));
     if (awaitsTunnel(entry, node)) {
       next.setState(NodeState.NODE_STATE_UNKNOWN)
           .setMessage("the node does not encrypt its traffic yet");
     }
-    if (entry.restartUntil != null && featureLevel >= Feature.FEATURE_PROJECTS_VALUE) {
+    if (entry.restartUntil != null) {
       next.setRestartUntil(Times.timestamp(entry.restartUntil));
     } else {
       next.clearRestartUntil();
@@ -140,8 +126,7 @@ final class NodeStatusWriter {
     }
     if (NodeStates.isDown(node)
         && !NodeStates.wasShutDown(node)
-        && next.getState() != NodeState.NODE_STATE_DOWN
-        && featureLevel >= Feature.FEATURE_MEANINGS_VALUE) {
+        && next.getState() != NodeState.NODE_STATE_DOWN) {
       var earlier = status.getReturnsList();
       var from = Math.max(0, earlier.size() + 1 - NodeStates.RETURNS_KEPT);
       next.clearReturns()

@@ -3,7 +3,6 @@ package dev.skein.manager.session.dispatch;
 import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.feed.ReportSanitizer;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.NodeDescription;
@@ -97,8 +96,7 @@ final class ReportHandler {
       }
       var status = new NodeReportSanitizer(intake).status(update);
       if (status != null) {
-        queueStatus(
-            task, NodeReportSanitizer.atLevel(FeatureLevels.level(state.cluster()), status), now);
+        queueStatus(task, status, now);
       }
     }
     warnOfRemarks(from.nodeId, intake);

@@ -128,6 +128,7 @@ final class SessionTable implements FeedOutput {
                 SessionAccepted.newBuilder()
                     .setSessionId(session.id)
                     .setHeartbeatPeriod(Times.proto(period))
+                    // Release 0.9.0 takes a leader without these two for an older one.
                     .setTakesLeaving(true)
                     .setTakesRestarting(true)));
   }
@@ -169,8 +170,7 @@ final class SessionTable implements FeedOutput {
   void sendMesh(NodeSession session, MeshTable table, List<MeshUpdate> parts) {
     for (var whole : parts) {
       var part = session.hasRoutes ? whole : MeshTable.withoutRoutes(whole);
-      var message =
-          DispatcherMessage.newBuilder().setMesh(MeshTable.atLevel(session.featureLevel, part));
+      var message = DispatcherMessage.newBuilder().setMesh(part);
       if (!part.getMore()) {
         message.setTableVersion(table.version(session.hasRoutes));
       }

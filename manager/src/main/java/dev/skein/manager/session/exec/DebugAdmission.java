@@ -1,13 +1,9 @@
 package dev.skein.manager.session.exec;
 
 import dev.skein.manager.access.write.DeployerRights;
-import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.service.RuntimeKind;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
@@ -30,12 +26,6 @@ final class DebugAdmission {
       throw Rejection.precondition(
           "--image works only with containers, not with %s: run the command without it",
           kind.plural());
-    }
-    var node = ObjectLookup.node(state, task.getNodeId());
-    // An older node would ignore the image, and run the command in the task.
-    if (FeatureLevels.level(node) < Feature.FEATURE_WORKLOADS_VALUE) {
-      throw Rejection.precondition(
-          "node %s is too old for --image: update skein on it", NodeNames.of(node));
     }
     if (DeployerRights.limits(principal)) {
       new DeployerRights(principal, state, state).requireImage(ImageName.parse(image));

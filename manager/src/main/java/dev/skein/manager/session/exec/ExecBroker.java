@@ -14,7 +14,6 @@ import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.feed.NodeSender;
 import dev.skein.model.access.Principals;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -23,7 +22,6 @@ import dev.skein.proto.v1.ExecInput;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.ExecRelayGrpc;
 import dev.skein.proto.v1.ExecRun;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.UserRole;
@@ -123,10 +121,6 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
       found.setTask(task.getId()).setNode(task.getNodeId()).clearVolume();
     }
     var node = ObjectLookup.node(now, found.getNode());
-    if (FeatureLevels.level(node) < Feature.FEATURE_PROJECTS_VALUE) {
-      throw Rejection.precondition(
-          "node %s is too old to copy files: update skein there", NodeNames.of(node));
-    }
     return found.setNodeName(NodeNames.of(node)).build();
   }
 
@@ -153,13 +147,6 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
     if (runs.values().stream().filter(run -> run.isOn(task.getNodeId())).count() >= NODE_RUNS_MAX) {
       throw Rejection.exhausted(
           "the task's node runs %s commands already, its limit", NODE_RUNS_MAX);
-    }
-    var node = state.get().node(task.getNodeId());
-    if (request.getConfig().getPort() != 0
-        && node != null
-        && FeatureLevels.level(node) < Feature.FEATURE_MEANINGS_VALUE) {
-      throw Rejection.precondition(
-          "node %s is too old to forward a port: update skein on it", NodeNames.of(node));
     }
     if (!request.getConfig().getImage().isEmpty()) {
       DebugAdmission.check(
@@ -270,7 +257,7 @@ public final class ExecBroker extends ExecGrpc.ExecImplBase implements LeaderRou
         return;
       }
       var invited = runs.get(output.getInvitation());
-      if (invited != null && invited.isOn(nodeId) && invited.accept(call, output.getKeepsOrder())) {
+      if (invited != null && invited.isOn(nodeId) && invited.accept(call)) {
         run = invited;
       } else {
         onCompleted();

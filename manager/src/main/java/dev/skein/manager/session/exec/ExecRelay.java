@@ -55,12 +55,12 @@ final class ExecRelay {
   }
 
   /// Tells the node what to run; false if it is too late, or has called already.
-  synchronized boolean accept(ServerCallStreamObserver<ExecInput> call, boolean keepsOrder) {
+  synchronized boolean accept(ServerCallStreamObserver<ExecInput> call) {
     if (over || node != null) {
       return false;
     }
     node = call;
-    untakenMax = keepsOrder && request.hasCopy() ? COPY_PARTS_MAX : 1;
+    untakenMax = request.hasCopy() ? COPY_PARTS_MAX : 1;
     call.onNext(ExecInput.newBuilder().setRun(request).build());
     readNext();
     return true;
@@ -69,7 +69,7 @@ final class ExecRelay {
   /// Gives up unless the node has called.
   synchronized void expire() {
     if (node == null) {
-      fail("the task's node does not answer; it may run an older version of Skein");
+      fail("the task's node does not answer");
     }
   }
 

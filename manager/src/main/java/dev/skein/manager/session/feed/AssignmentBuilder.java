@@ -83,7 +83,6 @@ public final class AssignmentBuilder {
     if (node != null && SecretDelivery.hasTemplate(assigned.getSpec(), state)) {
       assigned.setTemplateContext(TemplateExpander.context(service, node, task).toString());
     }
-    SecretDelivery.guard(assigned);
     return assigned.addAllPorts(ports(state, task)).build();
   }
 

@@ -11,12 +11,10 @@ import org.jspecify.annotations.Nullable;
 public interface NodeFeed {
 
   /// Handles a new session, before the node gets its tasks.
-  ///
-  /// @param featureLevel the level of the node's program, which the stored level may lag behind
-  default void opened(String nodeId, int featureLevel) {}
+  default void opened(String nodeId) {}
 
   /// Handles a new session, after the node has got its tasks and the mesh's table.
-  default void assigned(String nodeId, int featureLevel, ClusterState state) {}
+  default void assigned(String nodeId, ClusterState state) {}
 
   /// Handles a node's message. A feed ignores the messages of other features.
   default void received(String nodeId, AgentMessage message) {}

@@ -1,10 +1,8 @@
 package dev.skein.manager.session.feed;
 
 import dev.skein.model.task.FileReference;
-import dev.skein.model.task.SecretVariables;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AssignedFiles;
-import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Assignments;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.TaskSpec;
@@ -45,16 +43,6 @@ public final class SecretDelivery {
       bytes += file.getSerializedSize();
     }
     return parts.stream().map(AssignedFiles.Builder::build).toList();
-  }
-
-  /// Stops an older worker from starting the task without its secret variables. The scheduler
-  /// avoids older nodes, but a node can be downgraded after it was chosen.
-  static void guard(AssignedTask.Builder task) {
-    if (task.getSpec().getContainerSpec().getSecretEnvCount() > 0) {
-      task.getSpecBuilder()
-          .getContainerSpecBuilder()
-          .addSecrets(SecretVariables.OLDER_WORKER_GUARD);
-    }
   }
 
   /// Whether one of the spec's files is a template.

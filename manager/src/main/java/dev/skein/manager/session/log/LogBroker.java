@@ -227,7 +227,7 @@ public final class LogBroker implements DispatchListener {
     if (!subscriptions.containsKey(logs.id)) {
       return;
     }
-    if (broken && !logs.tooOld) {
+    if (broken) {
       lost(logs, "was lost");
     } else {
       close(logs);
@@ -279,7 +279,7 @@ public final class LogBroker implements DispatchListener {
     // The node has ended what it published in its last session, even if no stream has said so yet.
     for (var logs : List.copyOf(subscriptions.values())) {
       if (logs.nodeId.equals(nodeId) && logs.call.mayGrow(state)) {
-        logs.call.lost(logs);
+        logs.call.askAgain(logs);
         close(logs);
       }
     }
@@ -302,7 +302,7 @@ public final class LogBroker implements DispatchListener {
 
   private void lost(NodeLogs logs, String how) {
     logs.tellMissing(how);
-    logs.call.lost(logs);
+    logs.call.askAgain(logs);
     close(logs);
   }
 

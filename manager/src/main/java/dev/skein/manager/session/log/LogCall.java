@@ -1,7 +1,5 @@
 package dev.skein.manager.session.log;
 
-import com.google.protobuf.Timestamp;
-import dev.skein.common.time.Times;
 import dev.skein.model.log.LogPositions;
 import dev.skein.proto.v1.LogOptions;
 import dev.skein.proto.v1.LogSubscription;
@@ -39,8 +37,6 @@ final class LogCall {
 
   private final LogOptions options;
   private final boolean resumes;
-  // Time of the last line of each lost node that sends no positions.
-  private final Map<String, Timestamp> seenOfNode = new HashMap<>();
 
   // Written on the threads of the nodes' streams.
   private final Set<String> heardNodes = ConcurrentHashMap.newKeySet();
@@ -66,15 +62,9 @@ final class LogCall {
     client.flush();
   }
 
-  /// Notes that a node has answered; false if it has before. Thread-safe.
-  boolean heard(String nodeId) {
-    return heardNodes.add(nodeId);
-  }
-
-  /// Whether a node that ignores the pattern would send the wrong lines.
-  boolean needsPattern() {
-    return !options.getPattern().getText().isEmpty()
-        || (options.hasPattern() && options.hasUntil() && options.getTail() >= 0);
+  /// Notes that a node has answered. Thread-safe.
+  void heard(String nodeId) {
+    heardNodes.add(nodeId);
   }
 
   /// Ends the call after its last line, and tells what a search has not found.
@@ -148,20 +138,7 @@ final class LogCall {
     var asked = options.toBuilder().clearPositions().addAllPositions(stopped);
     if (later) {
       asked.setTail(-1);
-      var seen = seenOfNode.get(logs.nodeId);
-      if (seen != null) {
-        asked.setSince(Times.timestamp(Times.instant(seen).plusNanos(1)));
-      }
     }
     return message.setOptions(asked);
-  }
-
-  /// The node's lines were lost; it is asked for them again when it returns.
-  void lost(NodeLogs logs) {
-    askAgain(logs);
-    var last = logs.last();
-    if (last != null) {
-      seenOfNode.put(logs.nodeId, last);
-    }
   }
 }

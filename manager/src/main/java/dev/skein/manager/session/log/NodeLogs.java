@@ -1,6 +1,5 @@
 package dev.skein.manager.session.log;
 
-import com.google.protobuf.Timestamp;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.LogsResponse;
@@ -44,14 +43,10 @@ final class NodeLogs {
   /// The same for the other tasks that a search has found; empty if the client may not read one.
   private final Map<String, Optional<LogLineOrigin>> found = new HashMap<>();
 
-  /// Whether the node was refused because it can't search.
-  volatile boolean tooOld;
-
   /// When the node must have begun to publish.
   final Instant deadline;
 
   boolean publishing;
-  private volatile @Nullable Timestamp last;
   private boolean closed;
 
   /// @param id the subscription's id
@@ -73,7 +68,7 @@ final class NodeLogs {
   /// Tells the client that this node's lines are missing. That is a failure, unless the node is not
   /// known to have any.
   void tellMissing(String why) {
-    if (sources.isEmpty() && (!publishing || tooOld)) {
+    if (sources.isEmpty() && !publishing) {
       call.client.notice("node %s %s: any logs that it keeps are missing".formatted(nodeName, why));
     } else {
       var which = sources.isEmpty() ? "former tasks" : tasks();
@@ -84,11 +79,6 @@ final class NodeLogs {
   /// Takes no more lines, because the node may be asked for them again.
   synchronized void close() {
     closed = true;
-  }
-
-  /// The time of the last complete line that came without a position, or null.
-  @Nullable Timestamp last() {
-    return last;
   }
 
   /// Passes published lines on to the client.
@@ -121,9 +111,6 @@ final class NodeLogs {
       if (!ReportSanitizer.isTime(line.getTimestamp())) {
         return Status.INVALID_ARGUMENT.withDescription("a line without a time");
       }
-      if (!line.getPartial() && !line.hasEndOffset()) {
-        last = line.getTimestamp();
-      }
       source.ifPresent(origin -> named.add(origin.name(line, nodeId)));
     }
     if (!message.getStartsList().stream().allMatch(it -> isKnown(it.getTaskId()))) {
@@ -152,16 +139,7 @@ final class NodeLogs {
 
   /// Notes the tasks that the node has found, or returns why its lines are refused.
   private @Nullable Status takeSearch(PublishLogsMessage message) {
-    var first = call.heard(nodeId);
-    if (!message.getSearches() && call.needsPattern()) {
-      tooOld = true;
-      tellMissing("runs an older version, which can't search");
-      return Status.FAILED_PRECONDITION.withDescription("this node can't search logs");
-    }
-    if (!message.getSearches() && first) {
-      call.client.notice(
-          "node %s runs an older version, which keeps no logs of former tasks".formatted(nodeName));
-    }
+    call.heard(nodeId);
     for (var origin : message.getOriginsList()) {
       var words = Stream.of(origin.getTaskId(), origin.getServiceId(), origin.getServiceName());
       if (found.size() >= FOUND_MAX || !words.allMatch(WORD.asMatchPredicate())) {

@@ -5,11 +5,9 @@ import dev.skein.manager.session.feed.TableHistory;
 import dev.skein.manager.session.network.NetworkMembers.MemberKey;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.Migrations;
-import dev.skein.model.network.Lans;
 import dev.skein.model.network.Networks;
 import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkEndpoint;
 import dev.skein.proto.v1.NetworkPeer;
@@ -74,15 +72,13 @@ public final class NetworkFeed {
 
   private static final class Subscriber {
     private final Set<String> networks = new TreeSet<>();
-    private final boolean knowsLans;
     // Only a complete update sets it, so it is the variant of the node's version.
     private final int dataPathPort;
     private long sent;
     private long applied;
 
-    Subscriber(NodeDescription description, int dataPathPort) {
+    Subscriber(int dataPathPort) {
       this.dataPathPort = dataPathPort;
-      knowsLans = description.getFeatureLevel() >= Feature.FEATURE_PROJECTS_VALUE;
     }
   }
 
@@ -112,13 +108,13 @@ public final class NetworkFeed {
   /// subscribed already or has no overlay networks.
   public void subscribe(String nodeId, NodeDescription description, TableVersion known) {
     flush();
-    var subscriber = new Subscriber(description, NetworkCatalog.dataPathPort(state));
+    var subscriber = new Subscriber(NetworkCatalog.dataPathPort(state));
     if (Networks.lack(description, Networks.OVERLAY_CAPABILITY) != null
         || subscribers.putIfAbsent(nodeId, subscriber) != null) {
       return;
     }
     rosters.keySet().stream()
-        .filter(id -> networkFor(nodeId, subscriber, id) != null)
+        .filter(id -> networkFor(nodeId, id) != null)
         .forEach(subscriber.networks::add);
     var missed = changesSince(known, subscriber);
     var first = update(nodeId).room(0).setIngress(ingress(state));
@@ -129,7 +125,7 @@ public final class NetworkFeed {
     peerIds.forEach(id -> tellPeer(nodeId, id));
     var position = 1;
     for (var id : subscriber.networks) {
-      var network = Objects.requireNonNull(networkFor(nodeId, subscriber, id));
+      var network = Objects.requireNonNull(networkFor(nodeId, id));
       roster(id)
           .writeFirst(network, missed == null ? null : missed.get(position++), update(nodeId));
     }
@@ -401,7 +397,7 @@ public final class NetworkFeed {
     if (subscriber == null) {
       return;
     }
-    var network = networkFor(nodeId, subscriber, networkId);
+    var network = networkFor(nodeId, networkId);
     if (network == null) {
       if (subscriber.networks.remove(networkId)) {
         update(nodeId).room(networkId.length()).addRemovedNetworks(networkId);
@@ -414,15 +410,11 @@ public final class NetworkFeed {
   }
 
   /// The network, or null if the node is not to know it.
-  private @Nullable Network networkFor(String nodeId, Subscriber subscriber, String networkId) {
+  private @Nullable Network networkFor(String nodeId, String networkId) {
     if (!roster(networkId).nodes().contains(nodeId)) {
       return null;
     }
-    var network = state.objects(Kinds.NETWORK).get(networkId);
-    // A node whose program was rolled back would take a LAN network for an overlay network.
-    return network != null && (subscriber.knowsLans || !Lans.isLan(network.getSpec()))
-        ? network
-        : null;
+    return state.objects(Kinds.NETWORK).get(networkId);
   }
 
   private void flush() {

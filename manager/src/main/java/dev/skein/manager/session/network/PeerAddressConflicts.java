@@ -3,9 +3,7 @@ package dev.skein.manager.session.network;
 import com.google.protobuf.ByteString;
 import dev.skein.common.net.NumericAddress;
 import dev.skein.common.time.Times;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.Node;
 import dev.skein.state.ClusterState;
@@ -50,7 +48,7 @@ public final class PeerAddressConflicts {
           .clearNextKey()
           .setError("another node has its key");
     }
-    if (keepsTimes(state) && !addresses(reported).equals(addresses(before))) {
+    if (!addresses(reported).equals(addresses(before))) {
       node.setDataPathSince(Times.timestamp(now));
     }
     return node.build();
@@ -96,7 +94,7 @@ public final class PeerAddressConflicts {
       var peer = NetworkMembers.peer(node);
       if (peer != null) {
         var rivals = claimants.getOrDefault(address(node), List.of());
-        var yields = rivals.stream().anyMatch(rival -> yields(state, node, rival));
+        var yields = rivals.stream().anyMatch(rival -> yields(node, rival));
         var told = yields ? peer.toBuilder().clearWireguardKey() : peer.toBuilder();
         told.setGivenUp(peer.getUnreachable() && !LostTasks.awaitsReplicas(state, node.getId()));
         peers.put(node.getId(), told.build());
@@ -106,22 +104,18 @@ public final class PeerAddressConflicts {
   }
 
   /// A node that is down yields to its successor. If it is unknown which was first, both yield.
-  private static boolean yields(ClusterState state, Node node, Node rival) {
+  private static boolean yields(Node node, Node rival) {
     if (rival.getId().equals(node.getId()) || NetworkMembers.peer(rival) == null) {
       return false;
     }
     if (NodeStates.isDown(node) != NodeStates.isDown(rival)) {
       return NodeStates.isDown(node);
     }
-    return !keepsTimes(state) || !since(node).isBefore(since(rival));
+    return !since(node).isBefore(since(rival));
   }
 
   private static Instant since(Node node) {
     return Times.instant(node.hasDataPathSince() ? node.getDataPathSince() : node.getCreatedAt());
-  }
-
-  private static boolean keepsTimes(ClusterState state) {
-    return FeatureLevels.level(state.cluster()) >= Feature.FEATURE_OPERATIONS_VALUE;
   }
 
   private static Optional<InetAddress> address(Node node) {

@@ -9,7 +9,6 @@ import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.tunnel.Tunnels;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.TableVersion;
 import dev.skein.proto.v1.TunnelPeer;
@@ -43,17 +42,15 @@ public final class TunnelFeed implements NodeFeed {
     refreshPeers(state);
   }
 
-  /// Handles a new session, before any other table. An older release would not know the message.
-  public void subscribe(String nodeId, int featureLevel, TableVersion known) {
-    if (featureLevel >= Feature.FEATURE_PROJECTS_VALUE) {
-      receivers.add(nodeId);
-      var changes = history.changesSince(known, 0);
-      send(
-          nodeId,
-          changes == null
-              ? update(peers.keySet()).setComplete(true).build()
-              : update(changes.getOrDefault(PEERS, Set.of())).build());
-    }
+  /// Handles a new session, before any other table.
+  public void subscribe(String nodeId, TableVersion known) {
+    receivers.add(nodeId);
+    var changes = history.changesSince(known, 0);
+    send(
+        nodeId,
+        changes == null
+            ? update(peers.keySet()).setComplete(true).build()
+            : update(changes.getOrDefault(PEERS, Set.of())).build());
   }
 
   @Override

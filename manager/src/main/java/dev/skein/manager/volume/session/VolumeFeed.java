@@ -96,11 +96,9 @@ public final class VolumeFeed implements NodeFeed {
   }
 
   @Override
-  public void opened(String nodeId, int featureLevel) {
-    if (featureLevel >= Feature.FEATURE_MACHINES_VALUE) {
-      subscribed.add(nodeId);
-      send(nodeId);
-    }
+  public void opened(String nodeId) {
+    subscribed.add(nodeId);
+    send(nodeId);
   }
 
   @Override

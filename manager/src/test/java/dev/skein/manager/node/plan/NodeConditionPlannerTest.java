@@ -9,14 +9,11 @@ import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.task.TaskStates;
-import dev.skein.proto.v1.Feature;
-import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.NodeAilment;
 import dev.skein.proto.v1.NodeChecks;
 import dev.skein.proto.v1.NodePart;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Problem;
-import dev.skein.proto.v1.ProxyOutage;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateState;
@@ -250,17 +247,5 @@ class NodeConditionPlannerTest {
     report("b", NodeChecks.newBuilder());
     world.passWorking(NodeConditionPlanner.LINGERING.plusSeconds(3));
     assertThat(nodesOf("web")).containsExactly("b", "b", "c");
-  }
-
-  @Test
-  void aClusterWithOlderManagersStoresNoCondition() {
-    world.node("old", node -> node.setManagerStatus(ManagerStatus.newBuilder().setRaftId("old")));
-    world.featureLevel(Feature.FEATURE_PROJECTS_VALUE);
-
-    var outage = ProxyOutage.newBuilder().setOverdue(true);
-    world.node(
-        "a", node -> node.setDescription(node.getDescription().toBuilder().setProxyOutage(outage)));
-
-    assertThat(world.settle().state().node("a").getConditionsList()).isEmpty();
   }
 }

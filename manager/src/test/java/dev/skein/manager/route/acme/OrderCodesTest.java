@@ -1,6 +1,5 @@
 package dev.skein.manager.route.acme;
 
-import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -59,22 +58,9 @@ final class OrderCodesTest {
   }
 
   @Test
-  void olderManagersGetNoCode() throws Exception {
-    var cluster = requireNonNull(world.state().cluster()).toBuilder().setFeatureLevel(7);
-    world.propose(ChangeSets.of(world.now, ChangeSets.update(cluster.build()))).get();
+  void theFailuresOfAnOutageAreForgotten() throws Exception {
     failWith(Kind.UNAVAILABLE, "down");
-    assertThat(order().getProblem()).startsWith("the CA is unreachable");
-    assertThat(FeatureLevels.beyond(7, order())).isNull();
-  }
-
-  @ParameterizedTest
-  @CsvSource({
-    "ORDER_CODE_CA_UNAVAILABLE, other words",
-    "ORDER_CODE_UNSPECIFIED, the CA is unreachable or out of order (down)"
-  })
-  void theFailuresOfAnOutageAreForgotten(OrderCode code, String problem) throws Exception {
-    failWith(Kind.UNAVAILABLE, "down");
-    replaceProblem(code, problem);
+    replaceProblem(OrderCode.ORDER_CODE_CA_UNAVAILABLE, "other words");
     var end = world.now.plus(Duration.ofDays(1));
     world.fault = () -> new AcmeFailure(Kind.RATE_LIMITED, "too many", "", end);
     world.run(MINUTE.multipliedBy(10));
@@ -82,28 +68,20 @@ final class OrderCodesTest {
     assertThat(order().getFailures()).isOne();
   }
 
-  @ParameterizedTest
-  @CsvSource({
-    "ORDER_CODE_RATE_LIMITED, other words",
-    "ORDER_CODE_UNSPECIFIED, a rate limit of the CA is reached (too many)"
-  })
-  void aRequestEndsNoRateLimit(OrderCode code, String problem) throws Exception {
+  @Test
+  void aRequestEndsNoRateLimit() throws Exception {
     failWith(Kind.RATE_LIMITED, "too many");
-    replaceProblem(code, problem);
+    replaceProblem(OrderCode.ORDER_CODE_RATE_LIMITED, "other words");
     assertThatThrownBy(() -> world.renew(HOST)).hasMessageContaining("no further request");
   }
 
-  @ParameterizedTest
-  @CsvSource({
-    "ORDER_CODE_DNS_RECORD_MISSING, other words",
-    "ORDER_CODE_UNSPECIFIED, the record of the DNS-01 challenge is not in place"
-  })
-  void aMissingRecordComesWithAdvice(OrderCode code, String problem) throws Exception {
+  @Test
+  void aMissingRecordComesWithAdvice() throws Exception {
     var node = World.aNode("n1").toBuilder();
     node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
     world.propose(ChangeSets.of(world.now, ChangeSets.create(node.build()))).get();
     failWith(Kind.DNS, "no answer");
-    replaceProblem(code, problem);
+    replaceProblem(OrderCode.ORDER_CODE_DNS_RECORD_MISSING, "other words");
     var route = Route.newBuilder().setHost(HOST).setTls(RouteTls.ROUTE_TLS_ACME).build();
     assertThat(CertificateStatus.of(world.state(), route, world.now).problem())
         .contains("skein route renew");

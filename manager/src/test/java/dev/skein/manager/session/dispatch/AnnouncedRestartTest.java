@@ -8,11 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
-import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.Restarting;
 import dev.skein.proto.v1.TaskState;
@@ -23,10 +21,9 @@ import org.junit.jupiter.api.Test;
 class AnnouncedRestartTest {
   private final DispatchWorld world = new DispatchWorld();
 
-  private void found(int featureLevel) {
-    world.change(
-        ChangeSets.create(Cluster.newBuilder().setId("c").setFeatureLevel(featureLevel).build())
-            .toBuilder());
+  private void found() {
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
+    world.change(ChangeSets.create(cluster.build()).toBuilder());
     world.node("n1", NODE_STATE_READY);
   }
 
@@ -44,7 +41,7 @@ class AnnouncedRestartTest {
 
   @Test
   void theStatedTimeHoldsAcrossAChangeOfLeaderAlsoBehindAFirewall() {
-    found(FeatureLevels.PROGRAM);
+    found();
     restart("n1");
     assertThat(world.nodeOf("n1").getStatus().getMessage())
         .isEqualTo("the daemon restarts; the node keeps its tasks until 2026-01-01T00:02:00Z");
@@ -61,7 +58,7 @@ class AnnouncedRestartTest {
 
   @Test
   void aMachineThatDiesMeanwhileIsDownAsAfterAnyOrderlyClose() {
-    found(FeatureLevels.PROGRAM);
+    found();
     world.livingHosts.add("n1");
     restart("n1");
     world.pass(ofSeconds(30));
@@ -76,7 +73,7 @@ class AnnouncedRestartTest {
 
   @Test
   void aDrainEndsTheWait() {
-    found(FeatureLevels.PROGRAM);
+    found();
     world.livingHosts.add("n1");
     restart("n1");
     world.pass(ofSeconds(10));
@@ -91,7 +88,7 @@ class AnnouncedRestartTest {
 
   @Test
   void aDaemonThatHasReturnedIsJudgedAsBefore() {
-    found(FeatureLevels.PROGRAM);
+    found();
     restart("n1");
     var session = world.open("n1");
     assertThat(world.sentTo(session)).noneMatch(DispatcherMessage::hasRestarting);
@@ -105,7 +102,7 @@ class AnnouncedRestartTest {
 
   @Test
   void aRestartIsConfirmedOnlyOnceItIsCommitted() {
-    found(FeatureLevels.PROGRAM);
+    found();
     var session = world.open("n1");
     world.quorum = false;
     announce(session);
@@ -118,19 +115,8 @@ class AnnouncedRestartTest {
   }
 
   @Test
-  void withOlderManagersOnlyTheLeaderRemembersTheTime() {
-    found(Feature.FEATURE_MACHINES_VALUE);
-    world.open("n1", AgentHello.newBuilder().setAddr("10.0.0.1").setRestarting(true));
-    world.pass(ofSeconds(60));
-
-    assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_DISCONNECTED);
-    assertThat(world.nodeOf("n1").getStatus().hasRestartUntil()).isFalse();
-    assertThat(NodeStates.isDownOrStopped(world.nodeOf("n1"))).isTrue();
-  }
-
-  @Test
   void aReplicaWithoutItsNameServerGetsClientsOnlyIfThereIsNoOther() {
-    found(FeatureLevels.PROGRAM);
+    found();
     world.node("n2", NODE_STATE_READY);
     world.service("web", DispatchWorld.ingress(80));
     for (var node : List.of("n1", "n2")) {

@@ -2,6 +2,7 @@ package dev.skein.manager.session.dispatch;
 
 import static java.util.Objects.requireNonNull;
 
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Change;
@@ -93,7 +94,8 @@ public final class DispatchWorld {
   // ---- The cluster
 
   void cluster() {
-    change(create(Object.newBuilder().setCluster(Cluster.newBuilder().setId("c"))));
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
+    change(create(Object.newBuilder().setCluster(cluster)));
   }
 
   public void node(String id, NodeState state) {
@@ -193,7 +195,10 @@ public final class DispatchWorld {
         node,
         AgentHello.newBuilder()
             .setAddr(address)
-            .setDescription(NodeDescription.newBuilder().setHostname(node))
+            .setDescription(
+                NodeDescription.newBuilder()
+                    .setHostname(node)
+                    .setFeatureLevel(FeatureLevels.PROGRAM))
             .addAllTasks(List.of(tasks)));
   }
 

@@ -203,9 +203,6 @@ final class DispatcherCoreTest {
 
   @Test
   void aNodeThatShutsDownIsUpWhileItsTasksStopAndDownAtOnceAfterwards() {
-    var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
-    world.change(
-        ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()).toBuilder());
     var session = world.open("n1");
     world.receive(session, shutdown());
     world.pass(PERIOD.multipliedBy(10), session);
@@ -226,14 +223,6 @@ final class DispatcherCoreTest {
     world.closed(session, false);
     world.pass(PERIOD.multipliedBy(10));
     assertThat(NodeStates.wasShutDown(world.nodeOf("n1"))).isTrue();
-  }
-
-  @Test
-  void amongOlderManagersANodeThatShutsDownIsDownAtOnce() {
-    world.receive(world.open("n1"), shutdown());
-
-    assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_DOWN);
-    assertThat(world.nodeOf("n1").getStatus().getShuttingDown()).isFalse();
   }
 
   @Test
@@ -296,9 +285,6 @@ final class DispatcherCoreTest {
   void afterARestoreItsNodesGetTheTimeToRejoin() {
     var at = Times.timestamp(DispatchWorld.START.minusSeconds(1));
     var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
-    world.change(
-        ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()).toBuilder());
-    cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
     cluster.getRestorationBuilder().setRestoredAt(at).getRejoinWithinBuilder().setSeconds(60);
     world.change(ChangeSets.update(cluster.build()).toBuilder());
     var awaited = world.nodeOf("n1").toBuilder();
@@ -893,29 +879,12 @@ final class DispatcherCoreTest {
   }
 
   @Test
-  void anOlderNodeLearnsOfNoPortWithAnAddressButOfItsEndpoints() {
-    var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
-    world.change(
-        ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()).toBuilder());
-    world.service("local", ingress(5432).toBuilder().setHostAddr("127.0.0.1").build());
-    world.task("t1", "local", "n1", TASK_STATE_RUNNING);
-    var hello = AgentHello.newBuilder().setAddr("10.0.0.1");
-    hello.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
-    var current = firstService(world.open("n1", hello));
-    assertThat(current.getPortsList()).hasSize(1);
-    var older = firstService(world.open("n2"));
-    assertThat(older.getPortsList()).isEmpty();
-    assertThat(older.getEndpointsList()).hasSize(1);
-  }
-
-  @Test
   void theTableSaysWhichServicesAnswerOnlyAtTheAdvertisedAddresses() {
-    assertThat(firstService(world.open("n1")).getAdvertisedOnly()).isTrue();
+    assertThat(firstService(world.open("n1")).getAdvertisedOnly()).isFalse();
 
-    var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
-    world.change(
-        ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()).toBuilder());
-    assertThat(firstService(world.open("n2")).getAdvertisedOnly()).isFalse();
+    var web = Objects.requireNonNull(world.store.state().service("web")).toBuilder();
+    world.change(ChangeSets.update(web.setFromFirstRelease(true).build()).toBuilder());
+    assertThat(firstService(world.open("n2")).getAdvertisedOnly()).isTrue();
   }
 
   private MeshService firstService(long session) {

@@ -17,7 +17,6 @@ import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Service;
@@ -44,7 +43,7 @@ class FirewallDispatchTest {
   FirewallDispatchTest() throws Rejection {
     var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
     world.change(ChangeSets.create(cluster.build()).toBuilder());
-    session = join("n1", FeatureLevels.PROGRAM);
+    session = join("n1");
     var request = CreateServiceRequest.newBuilder().setSpec(web("shop.test:80")).build();
     admit(new Mutation.CreateService(request, "web", world.now));
     world.task("t", "web", "n1", TaskState.TASK_STATE_RUNNING);
@@ -117,18 +116,11 @@ class FirewallDispatchTest {
     assertThat(sentSettingAfter(setting(false))).isFalse();
   }
 
-  @Test
-  void theSettingIsRefusedWhileANodeWouldIgnoreIt() {
-    var _ = join("n2", Feature.FEATURE_MEANINGS_VALUE);
-    assertThatThrownBy(() -> sentSettingAfter(setting(true)))
-        .hasMessageContaining("node n2 can't enforce the task firewall");
-  }
-
-  private long join(String node, int level) {
+  private long join(String node) {
     world.node(node, NodeState.NODE_STATE_READY);
     var hello = AgentHello.newBuilder().setAddr(DispatchWorld.addressOf(node));
-    var description = hello.getDescriptionBuilder().setHostname(node).setFeatureLevel(level);
-    description.getPlatformBuilder().setOs("linux");
+    var description = hello.getDescriptionBuilder().setHostname(node);
+    description.setFeatureLevel(FeatureLevels.PROGRAM).getPlatformBuilder().setOs("linux");
     var opened = world.open(node, hello);
     world.pass(DispatchWorld.PERIOD, opened);
     return opened;

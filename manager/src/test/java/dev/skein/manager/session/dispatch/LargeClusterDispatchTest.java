@@ -22,7 +22,6 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -36,9 +35,6 @@ final class LargeClusterDispatchTest {
 
   LargeClusterDispatchTest() {
     world.cluster();
-    var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
-    world.change(
-        ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()).toBuilder());
     world.service("web", DispatchWorld.ingress(8080));
   }
 
@@ -245,19 +241,16 @@ final class LargeClusterDispatchTest {
   }
 
   @Test
-  void aChangedReplicaIsSentAloneExceptToAnOlderNode() {
+  void aChangedReplicaIsSentAlone() {
     takeOver(2);
     world.crowd(100, "web", "n1");
     var current = open("n1");
-    var older = world.open("n2");
 
     world.task("t", "web", "n2", TASK_STATE_RUNNING);
     assertThat(lastService(current).getPartial()).isTrue();
     assertThat(lastService(current).getEndpointsList())
         .extracting(MeshEndpoint::getTaskId)
         .containsExactly("t");
-    assertThat(lastService(older).getPartial()).isFalse();
-    assertThat(lastService(older).getEndpointsCount()).isEqualTo(101);
 
     world.desire("t", TASK_STATE_SHUTDOWN);
     assertThat(lastService(current).getEndpointsList())

@@ -2,7 +2,6 @@ package dev.skein.manager.session.dispatch;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
@@ -24,9 +23,6 @@ class LostEndpointsTest {
 
   LostEndpointsTest() {
     world.cluster();
-    var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
-    world.change(
-        ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()).toBuilder());
     List.of("n1", "n2").forEach(id -> world.node(id, NodeState.NODE_STATE_READY));
     world.service("web", DispatchWorld.ingress(8080));
     n1 = world.open("n1");

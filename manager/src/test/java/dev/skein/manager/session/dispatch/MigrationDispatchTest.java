@@ -8,10 +8,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
-import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NodeState;
@@ -40,8 +40,7 @@ class MigrationDispatchTest {
 
   @BeforeEach
   void begin() {
-    world.change(
-        ChangeSets.create(Cluster.newBuilder().setId("c").setFeatureLevel(6).build()).toBuilder());
+    world.cluster();
     List.of("n1", "n2", "n3").forEach(id -> world.node(id, NodeState.NODE_STATE_READY));
     var network = Network.newBuilder().setId("net").setVni(5_000);
     network.getSpecBuilder().setName("net");
@@ -63,7 +62,8 @@ class MigrationDispatchTest {
 
   private long open(String node) {
     var hello = AgentHello.newBuilder().setAddr(DispatchWorld.addressOf(node));
-    var description = hello.getDescriptionBuilder().setHostname(node).setFeatureLevel(6);
+    var description =
+        hello.getDescriptionBuilder().setHostname(node).setFeatureLevel(FeatureLevels.PROGRAM);
     description.addCapabilitiesBuilder().setName(Networks.OVERLAY_CAPABILITY).setAvailable(true);
     description.getVmBuilder().setAcceleratorValue(99).addCpuModels("Nehalem");
     return world.open(node, hello);

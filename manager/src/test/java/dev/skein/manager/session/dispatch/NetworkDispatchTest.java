@@ -3,7 +3,6 @@ package dev.skein.manager.session.dispatch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
@@ -42,7 +41,6 @@ class NetworkDispatchTest {
 
   NetworkDispatchTest() {
     world.cluster();
-    upgrade(world);
     Stream.of("n1", "n2", "n3").forEach(id -> world.node(id, NodeState.NODE_STATE_READY));
     world.change(
         ChangeSets.create(Kinds.NETWORK, Network.newBuilder().setId("net").build()).toBuilder());
@@ -69,12 +67,6 @@ class NetworkDispatchTest {
         .setNetworkId("net")
         .addAddresses("10.1.%d.%d/16".formatted(slot / 256, slot % 256));
     return ChangeSets.create(task.build());
-  }
-
-  private static void upgrade(DispatchWorld world) {
-    var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();
-    world.change(
-        ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()).toBuilder());
   }
 
   private long open(String node) {
@@ -112,30 +104,6 @@ class NetworkDispatchTest {
         session,
         AgentMessage.newBuilder()
             .setNetworksApplied(NetworksApplied.newBuilder().setSequence(sequence)));
-  }
-
-  @Test
-  void anOlderNodeNeverHearsOfALanNetwork() {
-    var lan = Network.newBuilder().setId("lan").setVni(1);
-    lan.getSpecBuilder().setName("lan").setDriver("macvlan").putOptions("parent", "eth0");
-    world.change(ChangeSets.create(Kinds.NETWORK, lan.build()).toBuilder());
-    var newer = hello("n1");
-    newer.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
-    var upgraded = world.open("n1", newer);
-    for (var node : List.of("n1", "n2")) {
-      var guest =
-          Objects.requireNonNull(world.store.state().task("t" + node.substring(1))).toBuilder();
-      guest
-          .setId("guest-" + node)
-          .setSlot(guest.getSlot() + 2)
-          .clearAttachments()
-          .addAttachmentsBuilder()
-          .setNetworkId("lan");
-      world.change(ChangeSets.create(guest.build()).toBuilder());
-    }
-
-    assertThat(endpoints(upgraded)).extracting(NetworkEndpoint::getId).contains("guest-n2");
-    assertThat(endpoints(n2)).extracting(NetworkEndpoint::getId).containsOnly("t1", "t2");
   }
 
   @Test
@@ -324,22 +292,6 @@ class NetworkDispatchTest {
     assertThat(endpoints(n1))
         .extracting(each -> each.getId() + " " + each.getReady())
         .containsExactly("t2 false");
-  }
-
-  @Test
-  void aDataPathAddressCountsOnceAllManagersKnowIt() {
-    var old = new DispatchWorld();
-    old.cluster();
-    old.node("n1", NodeState.NODE_STATE_READY);
-    var session = old.open("n1", hello("n1"));
-    old.forgetSent();
-    assertThat(old.nodeOf("n1").getDescription().getDataPathAddr()).isEmpty();
-
-    upgrade(old);
-    assertThat(old.sentTo(session))
-        .flatExtracting(message -> message.getNetworks().getPeersList())
-        .extracting(NetworkPeer::getAddr)
-        .containsExactly("192.168.0.1");
   }
 
   @Test

@@ -3,6 +3,7 @@ package dev.skein.manager.session.dispatch;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Leaving;
@@ -17,18 +18,15 @@ import dev.skein.proto.v1.TaskStatusUpdate;
 import dev.skein.state.ChangeSets;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /// The codes that the leader stores for what nodes report.
 final class ReportedCodesTest {
   private final DispatchWorld world = new DispatchWorld();
 
   /// Founds a cluster with a running task, and returns the session of its node.
-  private long found(int level) {
-    world.change(
-        ChangeSets.create(Cluster.newBuilder().setId("c").setFeatureLevel(level).build())
-            .toBuilder());
+  private long found() {
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
+    world.change(ChangeSets.create(cluster.build()).toBuilder());
     world.node("n1", NodeState.NODE_STATE_READY);
     world.service("web");
     world.task("t1", "web", "n1", TaskState.TASK_STATE_RUNNING);
@@ -43,55 +41,59 @@ final class ReportedCodesTest {
     return DispatchWorld.status("t1", TaskState.TASK_STATE_FAILED).toBuilder();
   }
 
-  private TaskStatus store(int level, TaskStatusUpdate.Builder update) {
-    world.report(found(level), 1, update.build());
+  private TaskStatus store(TaskStatusUpdate.Builder update) {
+    world.report(found(), 1, update.build());
     world.pass(Duration.ofMillis(100));
     assertThat(world.observed("t1")).isEqualTo(TaskState.TASK_STATE_FAILED);
     return requireNonNull(world.store.state().task("t1")).getStatus();
   }
 
-  @ParameterizedTest
-  @CsvSource({"7, NODE_CODE_UNSPECIFIED", "8, NODE_CODE_RESTARTING"})
-  void aRestartHasItsCodeUntilTheNodeReturns(int level, NodeCode code) {
-    var session = found(level);
+  @Test
+  void aRestartHasItsCodeUntilTheNodeReturns() {
+    var session = found();
     world.receive(
         session, AgentMessage.newBuilder().setRestarting(Restarting.getDefaultInstance()));
     world.closed(session, true);
     assertThat(node().getMessage()).startsWith("the daemon restarts");
-    assertThat(node().getMessageCode()).isEqualTo(code);
+    assertThat(node().getMessageCode()).isEqualTo(NodeCode.NODE_CODE_RESTARTING);
 
     world.open("n1");
     assertThat(node().getMessageCode()).isEqualTo(NodeCode.NODE_CODE_UNSPECIFIED);
   }
 
-  @ParameterizedTest
-  @CsvSource({"7, NODE_CODE_UNSPECIFIED", "8, NODE_CODE_SHUT_DOWN"})
-  void aShutdownKeepsItsCodeUnderANewLeader(int level, NodeCode code) {
-    var session = found(level);
+  @Test
+  void aShutdownKeepsItsCodeUnderANewLeader() {
+    var session = found();
     world.receive(
         session, AgentMessage.newBuilder().setLeaving(Leaving.newBuilder().setShutdown(true)));
     world.closed(session, true);
     world.newLeader();
     assertThat(node().getMessage()).isEqualTo("the machine was shut down");
-    assertThat(node().getMessageCode()).isEqualTo(code);
+    assertThat(node().getMessageCode()).isEqualTo(NodeCode.NODE_CODE_SHUT_DOWN);
   }
 
-  @ParameterizedTest
-  @CsvSource({"1, TASK_CODE_UNSPECIFIED", "7, TASK_CODE_UNSPECIFIED", "8, TASK_CODE_MEMORY_KILL"})
-  void aTasksCodeIsStoredOnceAllManagersKnowCodes(int level, TaskCode code) {
-    var stored = store(level, failure().setErrCode(TaskCode.TASK_CODE_MEMORY_KILL));
-    assertThat(stored.getErrCode()).isEqualTo(code);
+  @Test
+  void aTasksCodeIsStored() {
+    var stored = store(failure().setErrCode(TaskCode.TASK_CODE_MEMORY_KILL));
+    assertThat(stored.getErrCode()).isEqualTo(TaskCode.TASK_CODE_MEMORY_KILL);
+  }
+
+  @Test
+  void anErrorThatIsReportedWithoutACodeGetsItsCode() {
+    var update = failure();
+    update.getStatusBuilder().setErr("task: non-zero exit (137), out of memory");
+    assertThat(store(update).getErrCode()).isEqualTo(TaskCode.TASK_CODE_MEMORY_KILL);
   }
 
   @Test
   void aNewerWorkersUnknownCodeIsDropped() {
-    assertThat(store(8, failure().setErrCodeValue(99)).getErrCodeValue()).isZero();
+    assertThat(store(failure().setErrCodeValue(99)).getErrCodeValue()).isZero();
   }
 
   @Test
-  void theCodeThatAnOlderWorkerCopiesFromItsAssignmentIsDropped() {
+  void aCodeInsideTheReportedStatusIsDropped() {
     var update = failure();
     update.getStatusBuilder().setErrCode(TaskCode.TASK_CODE_UNCHECKED);
-    assertThat(store(8, update).getErrCodeValue()).isZero();
+    assertThat(store(update).getErrCodeValue()).isZero();
   }
 }

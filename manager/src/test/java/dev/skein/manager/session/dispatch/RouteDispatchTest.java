@@ -12,7 +12,6 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.route.query.RouteListing;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.RoutePorts;
-import dev.skein.manager.route.state.RouteProxies;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.model.cluster.FeatureLevels;
@@ -20,12 +19,10 @@ import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.CreateServiceRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.RemoveServiceRequest;
-import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteSummary;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
@@ -73,9 +70,9 @@ class RouteDispatchTest {
     return requireNonNull(world.store.state().service(spec.getName()));
   }
 
-  private long open(String node, int level) {
+  private long open(String node) {
     var hello = AgentHello.newBuilder().setAddr(DispatchWorld.addressOf(node));
-    hello.getDescriptionBuilder().setHostname(node).setFeatureLevel(level);
+    hello.getDescriptionBuilder().setHostname(node).setFeatureLevel(FeatureLevels.PROGRAM);
     return world.open(node, hello);
   }
 
@@ -162,7 +159,7 @@ class RouteDispatchTest {
 
   @Test
   void theRouteOfTheApiPassesTlsThroughToTheManagers() throws Rejection {
-    var session = open("n1", FeatureLevels.PROGRAM);
+    var session = open("n1");
     setApi(7443, "skein.test", "fd00::9");
     assertThat(table(session).getEndpointsList()).isEmpty();
 
@@ -210,7 +207,7 @@ class RouteDispatchTest {
     var state = world.store.state();
     assertThat(AssignmentBuilder.ports(state, requireNonNull(state.task("t1"))))
         .containsExactly(RoutePorts.of(80));
-    assertThat(table(open("n1", FeatureLevels.PROGRAM)).getEndpoints(0).getPortsList())
+    assertThat(table(open("n1")).getEndpoints(0).getPortsList())
         .containsExactly(DispatchWorld.ingress(30_000).toBuilder().setTargetPort(81).build());
   }
 
@@ -218,16 +215,14 @@ class RouteDispatchTest {
   void onlyServingNodesGetRoutesAndAllGetEndpoints() throws Rejection {
     create(spec("a", "shop.test:80"));
     world.task("t1", "a", "n1", TaskState.TASK_STATE_RUNNING);
-    var present = open("n1", FeatureLevels.PROGRAM);
-    var old = open("n2", Feature.FEATURE_OPERATIONS_VALUE);
+    var present = open("n1");
     assertThat(table(present).getRoutesCount()).isOne();
-    assertThat(table(old).getRoutesList()).isEmpty();
-    assertThat(table(old).getEndpointsCount()).isOne();
 
     var cluster = requireNonNull(world.store.state().cluster()).toBuilder();
     cluster.getSpecBuilder().getRoutingBuilder().setNodeLabel("edge");
     world.change(ChangeSets.update(cluster.build()).toBuilder());
     assertThat(table(present).getRoutesList()).isEmpty();
+    assertThat(table(present).getEndpointsCount()).isOne();
 
     var node = world.nodeOf("n1").toBuilder();
     node.getSpecBuilder().putLabels("edge", "");
@@ -245,7 +240,7 @@ class RouteDispatchTest {
 
   @Test
   void aRedirectNeedsNeitherAPortNorAReplica() throws Rejection {
-    var session = open("n1", FeatureLevels.PROGRAM);
+    var session = open("n1");
     create(spec("a"));
     var service = update(spec("a", "www.shop.test,redirect=shop.test"));
 
@@ -260,7 +255,7 @@ class RouteDispatchTest {
 
   @Test
   void aCircleOfRedirectsIsRefusedInOneServiceAndReportedBetweenTwo() throws Rejection {
-    open("n1", FeatureLevels.PROGRAM);
+    open("n1");
     for (var circle :
         List.of(
             spec("a", "a.test,redirect=https://A.test"),
@@ -276,22 +271,6 @@ class RouteDispatchTest {
         .filteredOn(each -> each.getUnanswered().contains("in a circle"))
         .extracting(RouteSummary::getHost)
         .containsExactly("b.test", "c.test");
-  }
-
-  @Test
-  void anOlderNodeServesNoRouteWithoutItsOptions() throws Rejection {
-    var guarded = spec("a", "a.test:80", "a.test/admin:80,forward-auth=id.test", "b.test:80");
-    create(guarded);
-    var old = open("n2", Feature.FEATURE_MACHINES_VALUE);
-
-    assertThat(table(old).getRoutesList())
-        .extracting(Route::getAllowCount)
-        .containsExactly(1, 1, 0);
-    assertThat(requireNonNull(RouteProxies.of(world.store.state(), world.nodeOf("n2"))).cause())
-        .contains("n2 is too old for the options of the routes of a.test");
-    update(guarded.putLabels("still", "possible"));
-    assertThatThrownBy(() -> create(spec("c", "c.test:80,hsts")))
-        .hasMessageContaining("too old for the options of route c.test: update skein on n2");
   }
 
   @Test
@@ -313,17 +292,13 @@ class RouteDispatchTest {
             .toArray(String[]::new));
   }
 
-  private void setLevel(int level) {
-    var cluster = requireNonNull(world.store.state().cluster()).toBuilder();
-    world.change(ChangeSets.update(cluster.setFeatureLevel(level).build()).toBuilder());
-  }
-
   @Test
   void aLabelFromBeforeTheUpgradeMakesNoRouteUntilItIsSetAgain() throws Rejection {
-    setLevel(Feature.FEATURE_OPERATIONS_VALUE);
     var labelled = spec("a").putLabels("skein.route", "a.test:80").putLabels("skein.route.x", "?");
-    create(labelled);
-    setLevel(FeatureLevels.PROGRAM);
+    create(spec("a"));
+    var stored = requireNonNull(world.store.state().service("a")).toBuilder();
+    stored.getSpecBuilder().putAllLabels(labelled.getLabelsMap());
+    world.change(ChangeSets.update(stored.build()).toBuilder());
     assertThat(update(labelled.putLabels("skein.router", "?")).getSpec().getRoutesList()).isEmpty();
     assertThatThrownBy(() -> update(labelled.clone().putLabels("skein.route.x", "??")))
         .hasMessageStartingWith("label skein.route.x: invalid host");
@@ -337,7 +312,7 @@ class RouteDispatchTest {
     spec.getAutoscaleBuilder().setMin(0).setMax(3).setTargetRps(10);
     spec.getTaskTemplateBuilder().getContainerSpecBuilder().getHealthcheckBuilder().addTest("TCP");
     create(spec);
-    assertThat(table(open("n1", FeatureLevels.PROGRAM)).hasHoldTime()).isTrue();
+    assertThat(table(open("n1")).hasHoldTime()).isTrue();
     assertThatThrownBy(() -> update(spec.clearRoutes())).hasMessageContaining("add a route");
   }
 

@@ -141,7 +141,6 @@ class RoutingDispatchTest {
     assertThat(first.getPasswordFilesList())
         .extracting(PasswordFile::getName)
         .containsExactly("users");
-    assertThat(updates(world.open("n2"))).as("an older program").isEmpty();
   }
 
   @Test

@@ -12,7 +12,6 @@ import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeTunnel;
@@ -151,20 +150,5 @@ class TunnelDispatchTest {
     open("n1", able("a", TUNNEL_PHASE_OFF));
     switchOff();
     assertThat(world.stateOf("n1")).isEqualTo(NodeState.NODE_STATE_READY);
-  }
-
-  @Test
-  void anOlderReleaseGetsASessionOnlyWithoutEncryption() {
-    var old =
-        NodeDescription.newBuilder()
-            .setHostname("old")
-            .setFeatureLevel(Feature.FEATURE_MACHINES_VALUE);
-    var refused = open("n1", old);
-    assertThat(requireNonNull(world.ended.get(refused)).getDescription()).contains("too old");
-    assertThat(world.nodeOf("n1").getDescription().getHostname()).isEqualTo("old");
-    switchOff();
-    var accepted = open("n1", old);
-    assertThat(world.stateOf("n1")).isEqualTo(NodeState.NODE_STATE_READY);
-    assertThat(updates(accepted)).isEmpty();
   }
 }

@@ -13,7 +13,6 @@ import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Network;
@@ -30,10 +29,9 @@ class UnattendedReplicaTest {
   private long n1;
   private long n2;
 
-  private void found(int featureLevel) {
-    world.change(
-        ChangeSets.create(Cluster.newBuilder().setId("c").setFeatureLevel(featureLevel).build())
-            .toBuilder());
+  private void found() {
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
+    world.change(ChangeSets.create(cluster.build()).toBuilder());
     world.node("n1", NODE_STATE_READY);
     world.node("n2", NODE_STATE_READY);
     world.service("web", DispatchWorld.ingress(8080));
@@ -77,7 +75,7 @@ class UnattendedReplicaTest {
 
   @Test
   void theLastReplicaServesWithoutAGapUntilItsSuccessorRuns() {
-    found(FeatureLevels.PROGRAM);
+    found();
     crash();
     replace();
     world.pass(ofSeconds(30), n2);
@@ -93,7 +91,7 @@ class UnattendedReplicaTest {
 
   @Test
   void neitherANewLeaderNorTheDaemonsReturnLeavesAGap() {
-    found(FeatureLevels.PROGRAM);
+    found();
     crash();
     replace();
     world.newLeader();
@@ -108,7 +106,7 @@ class UnattendedReplicaTest {
 
   @Test
   void itLeavesTheMeshWhenItsMachineFallsSilent() {
-    found(FeatureLevels.PROGRAM);
+    found();
     crash();
     world.newLeader();
     n2 = world.open("n2");
@@ -121,7 +119,7 @@ class UnattendedReplicaTest {
 
   @Test
   void aDaemonThatHangsLeavesItsReplicaInService() {
-    found(FeatureLevels.PROGRAM);
+    found();
     world.pass(ofSeconds(5), n2);
 
     assertThat(world.stateOf("n1")).isEqualTo(NODE_STATE_DOWN);
@@ -130,7 +128,7 @@ class UnattendedReplicaTest {
 
   @Test
   void otherReplicasTakeAllClients() {
-    found(FeatureLevels.PROGRAM);
+    found();
     world.task("other", "web", "n2", TASK_STATE_RUNNING);
     crash();
     replace();
@@ -140,7 +138,7 @@ class UnattendedReplicaTest {
 
   @Test
   void aReplicaWithAVolumeGetsNoClients() {
-    found(FeatureLevels.PROGRAM);
+    found();
     var web = world.store.state().service("web").toBuilder();
     var container = web.getSpecBuilder().getTaskTemplateBuilder().getContainerSpecBuilder();
     container.addMountsBuilder().setType(MountType.MOUNT_TYPE_VOLUME).setSource("data");
@@ -151,17 +149,8 @@ class UnattendedReplicaTest {
   }
 
   @Test
-  void olderManagersAreNotGivenTheField() {
-    found(Feature.FEATURE_PROJECTS_VALUE);
-    crash();
-
-    assertThat(world.nodeOf("n1").getStatus().getHostAnswers()).isFalse();
-    assertThat(tables().getLast()).isEmpty();
-  }
-
-  @Test
   void itsNetworksLearnThatItIsUnattended() {
-    found(FeatureLevels.PROGRAM);
+    found();
     world.change(
         ChangeSets.create(Kinds.NETWORK, Network.newBuilder().setId("net").build()).toBuilder());
     var old = world.store.state().task("old").toBuilder();
@@ -177,7 +166,7 @@ class UnattendedReplicaTest {
 
   @Test
   void theFormerLeadersNodeIsDownAsSoonAsAnySilentNodeAndKeepsItsReplica() {
-    found(FeatureLevels.PROGRAM);
+    found();
     var former = world.nodeOf("n1").toBuilder();
     former.getManagerStatusBuilder().setRaftId("r1");
     world.change(ChangeSets.update(former.build()).toBuilder());

@@ -11,10 +11,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.skein.common.time.Times;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.BackupConsistency;
-import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.NodeState;
@@ -44,17 +44,16 @@ class VolumeDispatchTest {
 
   @BeforeEach
   void threeNodes() {
-    world.change(
-        ChangeSets.create(Cluster.newBuilder().setId("c").setFeatureLevel(6).build()).toBuilder());
+    world.cluster();
     List.of("n1", "n2", "n3").forEach(id -> world.node(id, NodeState.NODE_STATE_READY));
-    source = open("n1", 6);
-    target = open("n2", 6);
-    other = open("n3", 6);
+    source = open("n1");
+    target = open("n2");
+    other = open("n3");
   }
 
-  private long open(String node, int level) {
+  private long open(String node) {
     var hello = AgentHello.newBuilder().setAddr(DispatchWorld.addressOf(node));
-    hello.getDescriptionBuilder().setHostname(node).setFeatureLevel(level);
+    hello.getDescriptionBuilder().setHostname(node).setFeatureLevel(FeatureLevels.PROGRAM);
     return world.open(node, hello);
   }
 
@@ -124,10 +123,9 @@ class VolumeDispatchTest {
     assertThat(sent(target)).hasSize(3);
     assertThat(order(target).getSourceAddr()).isEqualTo("10.0.0.1");
     assertThat(order(target).getSourcePort()).isEqualTo(4000);
-    assertThat(sent(open("n2", 5))).isEmpty();
 
     world.newLeader();
-    assertThat(order(open("n2", 6)).getJob()).isEqualTo(job());
+    assertThat(order(open("n2")).getJob()).isEqualTo(job());
   }
 
   @Test
@@ -190,8 +188,6 @@ class VolumeDispatchTest {
   }
 
   private void beginStandby() {
-    var cluster = requireNonNull(world.store.state().cluster()).toBuilder().setFeatureLevel(7);
-    world.change(ChangeSets.update(cluster.build()).toBuilder());
     begin(VolumeJobType.VOLUME_JOB_TYPE_STANDBY, "n2");
   }
 
@@ -409,6 +405,6 @@ class VolumeDispatchTest {
     assertThat(sent(target).getLast().getOrdersList()).isEmpty();
 
     world.remove(Kinds.VOLUME_JOB, "j");
-    assertThat(sent(open("n2", 6)).getLast().getOrdersList()).isEmpty();
+    assertThat(sent(open("n2")).getLast().getOrdersList()).isEmpty();
   }
 }

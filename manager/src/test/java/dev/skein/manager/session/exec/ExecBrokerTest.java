@@ -13,7 +13,6 @@ import dev.skein.proto.v1.ExecInput;
 import dev.skein.proto.v1.ExecOutput;
 import dev.skein.proto.v1.ExecRelayGrpc;
 import dev.skein.proto.v1.ExecRun;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ChangeSets;
 import io.grpc.Context;
@@ -38,8 +37,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /// Everything runs on the test's thread, so a call's effects are complete when it returns.
 @Timeout(120)
@@ -139,18 +136,14 @@ final class ExecBrokerTest {
   }
 
   /// The node of a copy into the task, after it has read its command.
-  private BlockingClientCall<ExecOutput, ExecInput> nodeOfACopy(boolean keepsOrder)
-      throws Exception {
-    var node = world.state().node("a").toBuilder();
-    node.getDescriptionBuilder().setFeatureLevel(Feature.FEATURE_PROJECTS_VALUE);
-    world.change(ChangeSets.update(node.build()));
+  private BlockingClientCall<ExecOutput, ExecInput> nodeOfACopy() throws Exception {
     var copy = CopyRequest.newBuilder().setVolume("v").setNode("a").setInward(true);
     client =
         ExecGrpc.newBlockingV2Stub(channel)
             .run(ExecRun.newBuilder().setId("copy").setCopy(copy).build());
     caller = "a";
     var call = ExecRelayGrpc.newBlockingV2Stub(channel).serve();
-    call.write(ExecOutput.newBuilder().setInvitation("copy").setKeepsOrder(keepsOrder).build());
+    call.write(ExecOutput.newBuilder().setInvitation("copy").build());
     assertThat(call.read().hasRun()).isTrue();
     return call;
   }
@@ -160,12 +153,10 @@ final class ExecBrokerTest {
     return ExecGrpc.newFutureStub(channel).send(part.build());
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void severalPartsOfACopyAreOnTheirWayOnlyToANodeThatKeepsTheirOrder(boolean keepsOrder)
-      throws Exception {
-    var node = nodeOfACopy(keepsOrder);
-    for (var i = 1; i < (keepsOrder ? ExecRelay.COPY_PARTS_MAX : 1); i++) {
+  @Test
+  void severalPartsOfACopyAreOnTheirWayAtOnce() throws Exception {
+    var node = nodeOfACopy();
+    for (var i = 1; i < ExecRelay.COPY_PARTS_MAX; i++) {
       var part = sendPart();
       node.read();
       part.get(1, TimeUnit.MINUTES);
@@ -181,7 +172,7 @@ final class ExecBrokerTest {
 
   @Test
   void inputWaitsForANodeThatClaimsToHaveTakenWhatItHasNotRead() throws Exception {
-    var node = nodeOfACopy(true);
+    var node = nodeOfACopy();
     var part = sendPart();
     node.write(TAKEN);
     assertThat(part).isNotDone();

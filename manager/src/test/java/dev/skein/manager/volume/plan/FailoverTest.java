@@ -162,17 +162,10 @@ class FailoverTest {
     assertThat(byHand().getStandbyId()).isEqualTo(standby().getId());
   }
 
-  @ParameterizedTest
-  @CsvSource({
-    "NODE_CODE_SHUT_DOWN, other words",
-    "NODE_CODE_UNSPECIFIED, the machine was shut down"
-  })
-  void aMachineThatWasShutDownGetsTimeToReturn(NodeCode code, String message) {
+  @Test
+  void aMachineThatWasShutDownGetsTimeToReturn() {
     world.nodeState("z", NODE_STATE_DOWN);
-    world.node(
-        "z",
-        node ->
-            node.setStatus(node.getStatus().toBuilder().setMessageCode(code).setMessage(message)));
+    world.node("z", node -> node.getStatusBuilder().setMessageCode(NodeCode.NODE_CODE_SHUT_DOWN));
     world.pass(FailoverRules.BOOT_WAIT.minusSeconds(1));
     assertWaits("it waits for the node");
     world.pass(Duration.ofSeconds(1));

@@ -105,7 +105,7 @@ public final class Bootstrap {
       }
     }
     if (mayLackCommits) {
-      changes.addAllChanges(RestoredTokens.changes(state, FeatureLevels.level(cluster), false));
+      changes.addAllChanges(RestoredTokens.changes(state, false));
     }
     return changes.build();
   }

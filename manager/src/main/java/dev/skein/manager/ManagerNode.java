@@ -1,5 +1,7 @@
 package dev.skein.manager;
 
+import dev.skein.manager.migration.MigrationInterceptor;
+import dev.skein.manager.migration.MigrationRoutine;
 import com.google.protobuf.Message;
 import dev.skein.manager.access.plan.OwnerSweeper;
 import dev.skein.manager.access.read.ReadScope;
@@ -165,7 +167,7 @@ public final class ManagerNode implements AutoCloseable {
   private final CallAudit callAudit;
   private final AuditTrailService auditTrail;
   private final UsageCollector usage;
-  private final List<LeaderRoutine> duties;
+  private final MigrationRoutine migration;
   private final List<BindableService> services;
 
   private final LeaderlessTimer leaderAbsence;
@@ -260,7 +262,7 @@ public final class ManagerNode implements AutoCloseable {
     var steadyClock = config.steadyClock();
     var grants = new LeaseGrants(_ -> steadyClock.instant());
     var updates = new UpdateChecker(registries, calls, steadyClock);
-    this.duties =
+    List<LeaderRoutine> duties =
         List.of(
             new Planning(ids, grants),
             stats,
@@ -281,7 +283,9 @@ public final class ManagerNode implements AutoCloseable {
             new StackVolumeSweeper(store, questions),
             new OwnerSweeper(store, questions, config.clock()),
             new RepositoryChecker(store, questions, config.nodeId(), config.clock()),
-            new Autoscaler(store, mutations, stats, config.steadyClock()));
+            new Autoscaler(store, mutations, stats, config.steadyClock()),
+            new Serving());
+    migration = new MigrationRoutine(config.nodeId(), store, config.clock(), MigrationRoutine.NODES_WAIT, duties, owner::failed);
     var reports = new DoctorReportBroker(config.nodeId(), owner::report, dispatcher::send, ids);
     var images = new ImageRecordsService(store, mutations, config.clock());
     var tokens = new TokenService(store, mutations, config.random(), config.clock());
@@ -385,6 +389,7 @@ public final class ManagerNode implements AutoCloseable {
     return builder
         .directExecutor()
         .callExecutor(threads)
+        .intercept(new MigrationInterceptor(migration, raft::isLeader))
         .intercept(ChangeId.reading())
         .intercept(callers.resolving(store, config.clock()))
         .build()
@@ -576,20 +581,30 @@ public final class ManagerNode implements AutoCloseable {
     }
   }
 
-  private final class Role implements RaftListener {
-
+  /// Begins last, because the other routines ask how long there was no leader.
+  private final class Serving implements LeaderRoutine {
     @Override
-    public void becameLeader(long term) {
-      LOG.info("this manager leads (term {})", term);
-      duties.forEach(LeaderRoutine::begin);
+    public void begin() {
       leaderAbsence.end("");
       leader.leaderChanged();
     }
 
     @Override
+    public void end() {}
+  }
+
+  private final class Role implements RaftListener {
+
+    @Override
+    public void becameLeader(long term) {
+      LOG.info("this manager leads (term {})", term);
+      migration.begin();
+    }
+
+    @Override
     public void lostLeadership(long term) {
       LOG.info("this manager no longer leads (term {})", term);
-      duties.reversed().forEach(LeaderRoutine::end);
+      migration.end();
       // The absence begins now, whatever was heard while this manager led.
       leaderAbsence.end("");
       leaderAbsence.begin();

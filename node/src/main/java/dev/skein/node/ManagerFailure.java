@@ -1,5 +1,6 @@
 package dev.skein.node;
 
+import dev.skein.model.cluster.OlderReleaseException;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
@@ -24,6 +25,11 @@ record ManagerFailure(
 
   /// Blocks. It must not run on one of the manager's threads, which end when the manager stops.
   void handle(Throwable cause) {
+    if (cause instanceof OlderReleaseException) {
+      LOG.error("this daemon stops: {}", cause.getMessage());
+      die.run();
+      return;
+    }
     LOG.error("this node's manager cannot go on", cause);
     try {
       if (thread.call(stopIfUnwritable, stopLimit)) {

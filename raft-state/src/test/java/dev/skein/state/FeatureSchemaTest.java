@@ -24,33 +24,27 @@ import org.junit.jupiter.api.Test;
 /// Fixes the fields and values that messages of the log and the snapshot have at each feature
 /// level.
 class FeatureSchemaTest {
-  /// One line per [Feature]: its name and the digest of all fields and values up to it.
+  /// One line per level since the previous release, with the digest of its fields and values.
   private static final String RECORDED = "features.txt";
 
   @Test
   void whatIsNewInTheStateHasAFeature() throws IOException {
     var now = new LinkedHashMap<String, String>();
-    for (var feature : Feature.getDescriptor().getValues()) {
-      if (feature.getNumber() > 0) {
-        now.put(
-            feature.getName(),
-            digest(
-                elements(
-                    feature.getNumber(),
-                    ChangeSet.getDescriptor(),
-                    SnapshotHeader.getDescriptor())));
-      }
+    for (var level = FeatureLevels.OLDEST_PEER; level <= FeatureLevels.PROGRAM; level++) {
+      now.put(
+          Integer.toString(level),
+          digest(elements(level, ChangeSet.getDescriptor(), SnapshotHeader.getDescriptor())));
     }
     assertThat(now)
         .withFailMessage(
             """
             The messages of the log or the snapshot have changed, and managers with an earlier \
             program would not know what is new.
-            - Add a value to the end of `Feature` in options.proto.
+            - Use the last value of `Feature` in options.proto, or add one if that is released.
             - Mark each new field (or kind) with `[(needs) = FEATURE_X]`, each new value of an enum \
             with `[(value_needs) = FEATURE_X]`.
-            - What the leader sets by itself it may set only if `Features.level` is that high.
-            - Add the line of the new feature to %s. The other lines stay as they are.
+            - What the leader sets by itself it may set only if `FeatureLevels.level` is that high.
+            - Update the last line of %s. The line of the previous release stays as it is.
             Now the lines are:
             %s
             """,
@@ -82,7 +76,7 @@ class FeatureSchemaTest {
     var queue = new ArrayDeque<>(List.of(roots));
     while (!queue.isEmpty()) {
       for (var field : queue.remove().getFields()) {
-        if (recordedSince(field) <= level && elements.add(element(field))) {
+        if (FeatureLevels.needs(field) <= level && elements.add(element(field))) {
           switch (field.getJavaType()) {
             case MESSAGE -> queue.add(field.getMessageType());
             case ENUM ->
@@ -95,14 +89,6 @@ class FeatureSchemaTest {
       }
     }
     return elements;
-  }
-
-  /// Level 1 has one field that the digests below level 8 lack. The programs of levels 5 to 7
-  /// reserve its number, and so accept it.
-  private static int recordedSince(FieldDescriptor field) {
-    return field.getFullName().equals("skein.v1.Task.restart_window_start")
-        ? Feature.FEATURE_MEANINGS_VALUE
-        : FeatureLevels.needs(field);
   }
 
   private static String element(FieldDescriptor field) {

@@ -1,5 +1,6 @@
 package dev.skein.manager.backup;
 
+import dev.skein.manager.migration.Migration;
 import dev.skein.common.time.Times;
 import dev.skein.manager.backup.query.RestoredTokens;
 import dev.skein.manager.member.ca.JoinToken;
@@ -51,13 +52,17 @@ public final class RestoredState {
 
   private RestoredState() {}
 
+  /// Returns the backup with its state at this program's feature level, as the other methods need it.
+  public static ClusterBackup migrated(ClusterBackup backup, Instant now) throws IOException {
+    return new ClusterBackup(backup.info(), Migration.toCurrentLevel(backup.state(), now));
+  }
+
   /// Returns the restored swarm's cluster object. It has new join tokens and a new unlock key,
   /// because those of the backup may have been revoked or lost since.
   public static Cluster cluster(
       ClusterBackup backup, RestoreRequest request, Instant now, SecureRandom random) {
     var cluster =
-        KeptDefaults.raised(
-                Objects.requireNonNull(backup.state().cluster()), FeatureLevels.PROGRAM, now)
+        Objects.requireNonNull(backup.state().cluster()).toBuilder()
             .clearUpgrade()
             .clearReboot()
             .clearBackupStatus();
@@ -158,8 +163,7 @@ public final class RestoredState {
       changes.addChanges(ChangeSets.remove(Kinds.PROBLEM_RECORD, record.getId()));
     }
     changes.addAllChanges(
-        RestoredTokens.changes(
-            backup.state(), FeatureLevels.level(cluster), request.getRevokeTokens()));
+        RestoredTokens.changes(backup.state(), request.getRevokeTokens()));
     changes.addChanges(ChangeSets.create(heir.build())).addChanges(ChangeSets.update(restored));
     var applied = backup.state().apply(restoration.getIndex(), List.of(changes.build()));
     if (applied.outcomes().getFirst() instanceof ChangeOutcome.Conflict(var reason)) {

@@ -111,8 +111,14 @@ record UpgradeSteps(
     if (report.getStage() != UPGRADE_STAGE_PREPARED) {
       return Optional.of(
           NodeStates.isReady(node)
-              ? "it did not prepare within --timeout, or its version is too old for this command"
+              ? "it did not prepare within --timeout"
               : "it is not ready");
+    }
+    if (report.getFeatureLevel() > level + 1) {
+      return Optional.of(
+          ("%s skips a release: it has feature level %d, and the cluster %d. Upgrade all nodes one"
+                  + " release at a time")
+              .formatted(report.getVersion(), report.getFeatureLevel(), level));
     }
     return report.getFeatureLevel() >= level
         ? Optional.empty()

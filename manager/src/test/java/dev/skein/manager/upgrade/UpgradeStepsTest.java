@@ -95,6 +95,12 @@ class UpgradeStepsTest {
   }
 
   @Test
+  void aPackageThatSkipsAReleaseIsRefused() {
+    reports.put("w", report("1", UPGRADE_STAGE_PREPARED).setFeatureLevel(NEWER + 1).build());
+    assertThat(after(MONITOR)).contains("w: 2 skips a release", "one release at a time");
+  }
+
+  @Test
   void aSpentBudgetHoldsTheNode() {
     world.fail(world.on("web", "a")).settle();
     assertThat(after(MONITOR)).startsWith("w: waiting: service web has used up");

@@ -1,5 +1,6 @@
 package dev.skein.node.member;
 
+import dev.skein.model.cluster.OlderReleaseException;
 import dev.skein.common.time.Wait;
 import dev.skein.host.file.BlobStore;
 import dev.skein.manager.ManagerNode;
@@ -435,6 +436,11 @@ public final class SwarmMember implements AutoCloseable {
         renewer.renewNow();
       }
       owner.roleMayHaveChanged();
+    }
+
+    @Override
+    public void leaderIsTooOld() {
+      owner.failed(new OlderReleaseException("the leader"));
     }
 
     @Override

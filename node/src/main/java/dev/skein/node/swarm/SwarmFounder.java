@@ -105,12 +105,13 @@ public record SwarmFounder(
   ///
   /// @return the member, not yet started
   /// @throws ApiException if the request is invalid, or a manager of that swarm still runs
-  public SwarmMember restore(RestoreRequest asked, ClusterBackup backup) throws Exception {
+  public SwarmMember restore(RestoreRequest asked, ClusterBackup stored) throws Exception {
     var dropsUnasked = asked.hasSource() && !asked.hasRejoinWithin();
     var request = dropsUnasked ? asked.toBuilder().setDropNodes(true).build() : asked;
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
     var dataAddress = DataPathRules.address(request.getDataPathAddr());
     var now = SystemClock.WALL.instant();
+    var backup = RestoredState.migrated(stored, now);
     var cluster = RestoredState.cluster(backup, request, now, random);
     requireUsable(addresses, cluster.getSpec().getTunnel().getEnabled());
     requireTunnel(addresses, cluster.getSpec().getTunnel(), cluster.getDataPathPort());

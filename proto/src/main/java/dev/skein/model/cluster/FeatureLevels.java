@@ -26,7 +26,11 @@ public final class FeatureLevels {
   /// anything else uses it, so no other code checks for this level or a lower one.
   public static final int OLDEST_PEER = 13;
 
-  private static final int BASE = Feature.FEATURE_BASE_VALUE;
+  /// The version of the release with that level.
+  public static final String PREVIOUS_RELEASE = "0.9.0";
+
+  /// The level of the first release, which reports and stores none.
+  private static final int BASE = 1;
 
   private FeatureLevels() {}
 
@@ -45,6 +49,15 @@ public final class FeatureLevels {
   /// A reported or stored level; programs older than feature levels report none.
   public static int known(int told) {
     return Math.max(told, BASE);
+  }
+
+  /// Why a node that runs a program of this level can't be in the cluster; null if it can.
+  public static @Nullable String refusalOfNode(int level) {
+    return level >= OLDEST_PEER
+        ? null
+        : ("the node runs a release before %s, which can't run beside the leader's. Install the"
+                + " leader's release on the node, and reboot it")
+            .formatted(PREVIOUS_RELEASE);
   }
 
   /// The first field or value of a message that is newer than this level, or unknown to this

@@ -4,6 +4,7 @@ import dev.skein.proto.v1.NodeCode;
 import dev.skein.proto.v1.OrderCode;
 import dev.skein.proto.v1.RoundCode;
 import dev.skein.proto.v1.TaskCode;
+import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.UpdateCode;
 import dev.skein.proto.v1.VolumeJobCode;
 import org.jspecify.annotations.Nullable;
@@ -55,7 +56,7 @@ public final class ReleasedSentences {
 
   private ReleasedSentences() {}
 
-  static NodeCode ofNode(String message) {
+  public static NodeCode ofNode(String message) {
     if (message.startsWith(NODE_RESTARTS)) {
       return NodeCode.NODE_CODE_RESTARTING;
     }
@@ -65,13 +66,19 @@ public final class ReleasedSentences {
   }
 
   /// A complete rollback has further words before its cause.
-  static UpdateCode ofUpdate(String message) {
+  public static UpdateCode ofUpdate(String message) {
     if (message.contains(ROLLED_BACK)) {
       return UpdateCode.UPDATE_CODE_AUTOMATIC_ROLLBACK;
     }
     return message.endsWith(MANUAL_ROLLBACK)
         ? UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK
         : UpdateCode.UPDATE_CODE_UNSPECIFIED;
+  }
+
+  /// Returns the status's code, or that of its error's words. Release 0.9.0 leaves the code out of a
+  /// node's journal, and so of what the node reports after a restart.
+  public static TaskCode codeOf(TaskStatus status) {
+    return status.getErrCodeValue() == 0 ? ofTask(status.getErr()) : status.getErrCode();
   }
 
   static TaskCode ofTask(String err) {
@@ -84,7 +91,7 @@ public final class ReleasedSentences {
     return isKill ? TaskCode.TASK_CODE_MEMORY_KILL : TaskCode.TASK_CODE_UNSPECIFIED;
   }
 
-  static VolumeJobCode ofVolumeJob(String message) {
+  public static VolumeJobCode ofVolumeJob(String message) {
     if (message.startsWith(AWAITS_REPLICAS)) {
       return VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS;
     }
@@ -93,7 +100,7 @@ public final class ReleasedSentences {
         : VolumeJobCode.VOLUME_JOB_CODE_UNSPECIFIED;
   }
 
-  static OrderCode ofOrder(String problem) {
+  public static OrderCode ofOrder(String problem) {
     if (problem.startsWith(CA_UNAVAILABLE)) {
       return OrderCode.ORDER_CODE_CA_UNAVAILABLE;
     }

@@ -504,8 +504,14 @@ public final class Agent implements AutoCloseable {
   }
 
   private final class SessionListener implements SessionKeeper.Listener {
+    private final LeaderReleaseCheck release = new LeaderReleaseCheck(() -> listener.leaderIsTooOld());
+
     @Override
     public void received(DispatcherMessage message, ManagerSession session) {
+      release.pass(message, each -> follow(each, session));
+    }
+
+    private void follow(DispatcherMessage message, ManagerSession session) {
       files.received(message);
       if (message.hasNetworks()) {
         var applied = NetworksApplied.newBuilder().setSequence(message.getNetworks().getSequence());

@@ -24,6 +24,9 @@ public interface AgentListener {
   /// a copy of another. The agent keeps trying.
   default void refused(Status status) {}
 
+  /// The leader runs a release before the previous one. The agent ignores all leaders from now on.
+  default void leaderIsTooOld() {}
+
   /// The leader asks for a step of an upgrade, and repeats that until it is done.
   default void upgradeOrdered(UpgradeOrder order) {}
 

@@ -23,14 +23,13 @@ public final class RestoredTokens {
   /// Returns the changes that end all logins of people, who can log in again. API tokens are marked
   /// instead, because programs depend on them.
   ///
-  /// @param level the [FeatureLevels] level with which the cluster goes on
   /// @param revokes whether API tokens end too
-  public static List<Change> changes(ClusterState state, int level, boolean revokes) {
+  public static List<Change> changes(ClusterState state, boolean revokes) {
     var changes = new ArrayList<Change>();
     for (var token : state.objects(Kinds.TOKEN).values()) {
       if (revokes || token.getKind() != TokenKind.TOKEN_KIND_API || token.getFromLogin()) {
         changes.add(ChangeSets.remove(Kinds.TOKEN, token.getId()));
-      } else if (level >= Feature.FEATURE_PROJECTS_VALUE) {
+      } else {
         changes.add(ChangeSets.update(Kinds.TOKEN, token.toBuilder().setUnconfirmed(true).build()));
       }
     }

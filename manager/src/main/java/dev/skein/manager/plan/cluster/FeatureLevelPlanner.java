@@ -6,7 +6,7 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.cluster.KeptDefaults;
+
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterState;
@@ -32,7 +32,7 @@ public record FeatureLevelPlanner(int program) implements Planner {
       var common =
           Math.min(program, managers(state).mapToInt(FeatureLevels::level).min().orElse(0));
       if (common > FeatureLevels.level(cluster)) {
-        plan.update(KeptDefaults.raised(cluster, common, now).build());
+        plan.update(cluster.toBuilder().setFeatureLevel(common).build());
       }
     }
     return plan.build();

@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.common.time.Times;
 import dev.skein.manager.floating.session.FloatingFeed;
 import dev.skein.manager.image.session.ImageFeed;
@@ -111,6 +112,11 @@ public final class DispatcherCore {
     if (node == null) {
       var reason = "node %s is not a member of this swarm (any more)".formatted(nodeId);
       return refuse(session, Status.Code.PERMISSION_DENIED, reason, now);
+    }
+    var older = FeatureLevels.refusalOfNode(hello.getDescription().getFeatureLevel());
+    if (older != null) {
+      // Earlier releases show the reason for this code in `skein info`.
+      return refuse(session, Status.Code.PERMISSION_DENIED, older, now);
     }
     var problem = ReportedAddress.problem(state, hello.getAddr(), node.getStatus().getAddr());
     if (problem != null) {

@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.common.time.Times;
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.manager.session.feed.FeedOutput;
@@ -129,7 +130,8 @@ final class SessionTable implements FeedOutput {
                     .setSessionId(session.id)
                     .setHeartbeatPeriod(Times.proto(period))
                     .setTakesLeaving(true)
-                    .setTakesRestarting(true)));
+                    .setTakesRestarting(true)
+                    .setFeatureLevel(FeatureLevels.PROGRAM)));
   }
 
   /// Sends all tasks of the session's node.

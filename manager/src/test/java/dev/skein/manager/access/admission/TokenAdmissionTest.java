@@ -265,12 +265,9 @@ final class TokenAdmissionTest {
     link(kept);
     code(session(kept));
     login(session(kept));
-    var level = Feature.FEATURE_PROJECTS_VALUE;
-    assertThat(RestoredTokens.changes(store.state(), level, true)).allMatch(Change::hasRemove);
-    assertThat(RestoredTokens.changes(store.state(), level - 1, false))
-        .noneMatch(Change::hasUpdate);
+    assertThat(RestoredTokens.changes(store.state(), true)).allMatch(Change::hasRemove);
 
-    store.commit(ChangeSets.of(NOW, RestoredTokens.changes(store.state(), level, false)));
+    store.commit(ChangeSets.of(NOW, RestoredTokens.changes(store.state(), false)));
 
     assertThat(store.state().objects(Kinds.TOKEN).values())
         .map(Token::getId)

@@ -1,0 +1,139 @@
+package dev.skein.manager.migration;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.common.time.Wait;
+import dev.skein.manager.leader.LeaderRoutine;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.cluster.OlderReleaseException;
+import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.UpgradeState;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.Fixtures;
+import dev.skein.state.InMemoryStore;
+import java.time.Duration;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/// The leader is `m`, and the worker `w` last ran an old release.
+class MigrationRoutineTest {
+  private static final Duration LONG = Duration.ofSeconds(30);
+
+  private final InMemoryStore store = new InMemoryStore();
+  private final List<String> events = new CopyOnWriteArrayList<>();
+  private final CompletableFuture<Throwable> failure = new CompletableFuture<>();
+  private MigrationRoutine migration;
+
+  @AfterEach
+  void endTheLeadership() {
+    migration.end();
+  }
+
+  @Test
+  void theOtherRoutinesBeginOnMigratedStateOnceAllNodesRunThisRelease() {
+    lead(cluster(8), LONG);
+    assertThat(migration.isPending()).isTrue();
+
+    migration.heard("w", FeatureLevels.PROGRAM);
+
+    await("the routines", () -> !events.isEmpty());
+    assertThat(events).containsExactly("begin at 13");
+    assertThat(migration.isPending()).isFalse();
+  }
+
+  @Test
+  void aSilentNodeOnlyDelaysTheMigration() {
+    lead(cluster(8), Duration.ofMillis(50));
+
+    await("the routines", () -> !events.isEmpty());
+  }
+
+  @Test
+  void aNodeThatStillRunsAnOlderReleaseStopsTheLeaderBeforeAnyChange() {
+    lead(cluster(8), LONG);
+    var before = store.state();
+
+    migration.heard("w", 8);
+
+    assertThat(failure.orTimeout(15, TimeUnit.SECONDS).join())
+        .isInstanceOf(OlderReleaseException.class)
+        .hasMessageContainingAll("node host-w", "install 0.9.0 on all nodes", "stop all daemons");
+    assertThat(store.state()).isSameAs(before);
+    assertThat(events).isEmpty();
+  }
+
+  @Test
+  void anOlderReleasesUpgradeCanStillRollBack() {
+    var upgrading = cluster(8);
+    upgrading.getUpgradeBuilder().setState(UpgradeState.UPGRADE_STATE_ROLLING);
+    lead(upgrading, LONG);
+
+    assertThat(failure.orTimeout(15, TimeUnit.SECONDS).join()).isInstanceOf(OlderReleaseException.class);
+    assertThat(store.state().cluster().getFeatureLevel()).isEqualTo(8);
+  }
+
+  @Test
+  void aLeadershipThatEndsDuringTheWaitBeginsAndEndsNoRoutine() {
+    lead(cluster(8), LONG);
+    migration.end();
+    migration.begin();
+    migration.heard("w", FeatureLevels.PROGRAM);
+    await("the routines", () -> !events.isEmpty());
+
+    migration.end();
+
+    assertThat(events).containsExactly("begin at 13", "end");
+  }
+
+  @Test
+  void thePreviousReleasesStateIsServedAtOnceAndCompletedWhenItsLevelHasRisen() {
+    var old = cluster(13).setFormerLevelWasFirst(true);
+    old.getFormerDefaultsUntilBuilder().setSeconds(1);
+    lead(old, LONG);
+    assertThat(events).containsExactly("begin at 13");
+
+    var raised = store.state().cluster().toBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
+    store.commit(Fixtures.set(ChangeSets.update(raised.build())));
+
+    await("the last step", () -> !store.state().cluster().hasFormerDefaultsUntil());
+  }
+
+  private static Cluster.Builder cluster(int level) {
+    return Fixtures.cluster("c").toBuilder().setFeatureLevel(level);
+  }
+
+  private void lead(Cluster.Builder cluster, Duration nodesWait) {
+    var worker = Fixtures.node("w").toBuilder();
+    worker.getDescriptionBuilder().setFeatureLevel(8);
+    store.commit(
+        Fixtures.set(
+            ChangeSets.create(cluster.build()),
+            ChangeSets.create(Fixtures.node("m")),
+            ChangeSets.create(worker.build())));
+    var other =
+        new LeaderRoutine() {
+          @Override
+          public void begin() {
+            events.add("begin at " + store.state().cluster().getFeatureLevel());
+          }
+
+          @Override
+          public void end() {
+            events.add("end");
+          }
+        };
+    migration =
+        new MigrationRoutine(
+            "m", store, InstantSource.system(), nodesWait, List.of(other), failure::complete);
+    migration.begin();
+  }
+
+  private static void await(String what, Wait.Condition<RuntimeException> condition) {
+    Wait.upTo(LONG.dividedBy(2)).require(what, AssertionError::new, condition);
+  }
+}

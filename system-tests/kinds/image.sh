@@ -1,3 +1,3 @@
 # shellcheck shell=sh
-# Part of record-release: creates an image of the snapshot, if the release keeps images.
+# Part of record-release: creates an image of the snapshot.
 tar -C /etc -c hostname | skein image import - shop/empty:1

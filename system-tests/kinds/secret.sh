@@ -1,4 +1,4 @@
 # shellcheck shell=sh
-# Part of record-release: creates the secrets of the snapshot, if the release has them.
+# Part of record-release: creates the secrets of the snapshot.
 printf 'a former password' | skein secret create --label owner=shop password -
 printf '\000\001\377 binary' | skein secret create binary -

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Part of record-release: deploys a stack of the snapshot in two revisions, if the release has stacks.
+# Part of record-release: deploys a stack of the snapshot in two revisions.
 for seconds in 100 200; do
   skein stack deploy -c - kiosk <<END
 services:

@@ -2,6 +2,7 @@ package dev.skein.testing;
 
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 
+import dev.skein.host.file.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -60,21 +61,11 @@ public final class DaemonLogs {
     inStory = false;
     for (var directory : saved) {
       if (passed) {
-        delete(directory);
+        FileTree.delete(directory);
       } else {
         System.err.println("the daemons' logs: " + directory);
       }
     }
-  }
-
-  /// `system-tests/replay` compiles this class with releases that have no `FileTree`.
-  private static void delete(Path directory) throws IOException {
-    try (var logs = Files.newDirectoryStream(directory)) {
-      for (var log : logs) {
-        Files.delete(log);
-      }
-    }
-    Files.delete(directory);
   }
 
   private static Path copies(Path cluster) {

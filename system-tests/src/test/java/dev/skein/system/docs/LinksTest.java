@@ -100,8 +100,7 @@ class LinksTest {
   private static List<String> brokenMentions(Path root) throws IOException {
     var broken = new ArrayList<String>();
     for (var file : files(root)) {
-      // A release's patch names the pages of that release's commit.
-      if (isPage(file) || file.endsWith("corrected.patch")) {
+      if (isPage(file)) {
         continue;
       }
       var mentions = MENTION.matcher(Files.readString(file, ISO_8859_1));

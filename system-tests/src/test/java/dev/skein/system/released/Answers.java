@@ -138,9 +138,6 @@ public final class Answers {
 
   /// The names of Skein's variables in the log of a task of the service `reader`.
   public static List<String> taskVariables(String log) {
-    return log.lines()
-        .filter(TASK_VARIABLE.asMatchPredicate())
-        .filter(ProgramSurface.INTERNAL_VARIABLE.asMatchPredicate().negate())
-        .toList();
+    return log.lines().filter(TASK_VARIABLE.asMatchPredicate()).toList();
   }
 }

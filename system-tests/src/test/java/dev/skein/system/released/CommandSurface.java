@@ -6,29 +6,40 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 
-/// Lists commands, flags and exit codes. The flags of `skein daemon` are also its settings.
+/// Lists commands, flags, their defaults and exit codes. The flags of `skein daemon` are also its
+/// settings.
 final class CommandSurface {
   /// Numbers of arguments above this one are listed only as "any number".
   private static final int ARGUMENTS_MAX = 3;
 
+  private static final Pattern STATED_DEFAULT =
+      Pattern.compile("(?:\\(|; )(?:by )?default:? ([^)]+)");
+
   private final List<String> entries = new ArrayList<>();
+  private final List<String> defaults = new ArrayList<>();
 
-  private CommandSurface() {}
-
-  /// Uses reflection, because no release has made its tree of commands public.
-  static List<String> entries() throws ReflectiveOperationException {
+  /// Uses reflection, because the tree of commands is not public.
+  CommandSurface() throws ReflectiveOperationException {
     var root = Class.forName("dev.skein.cli.command.CommandTree").getDeclaredMethod("root");
     var global = Program.class.getDeclaredField("GLOBAL");
     root.setAccessible(true);
     global.setAccessible(true);
-    var surface = new CommandSurface();
-    surface.add("skein", (Command) root.invoke(null));
-    ((List<?>) global.get(null)).forEach(flag -> surface.add("skein", (Flag) flag));
+    add("skein", (Command) root.invoke(null));
+    ((List<?>) global.get(null)).forEach(flag -> add("skein", (Flag) flag));
     for (var code : ExitCode.class.getFields()) {
-      surface.entries.add("exit code %s: %s".formatted(code.get(null), code.getName()));
+      entries.add("exit code %s: %s".formatted(code.get(null), code.getName()));
     }
-    return surface.entries;
+  }
+
+  List<String> entries() {
+    return entries;
+  }
+
+  /// The defaults of flags, as the help states them.
+  List<String> defaults() {
+    return defaults;
   }
 
   private void add(String name, Command command) {
@@ -59,6 +70,11 @@ final class CommandSurface {
     flag.choices().forEach(choice -> entries.add(name + "=" + choice));
     if (flag.shorthand() != 0) {
       entries.add(command + " -" + flag.shorthand() + ": --" + flag.name());
+    }
+    var stated = STATED_DEFAULT.matcher(flag.description());
+    var value = stated.find() ? stated.group(1) : flag.fallback();
+    if (!value.isEmpty()) {
+      defaults.add(name + ": " + value);
     }
   }
 }

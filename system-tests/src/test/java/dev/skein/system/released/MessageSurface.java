@@ -6,6 +6,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.FileDescriptor;
 import com.google.protobuf.Message;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.proto.v1.Options;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
@@ -13,7 +14,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 
-/// Lists the protobuf messages, enums and RPCs, and the JSON that the API makes of the messages.
+/// Lists the protobuf fields and enum values, and the JSON that the API makes of the messages.
 final class MessageSurface {
   private final List<Message> messages = new ArrayList<>();
   private final Set<FileDescriptor> files = new HashSet<>();
@@ -42,8 +43,10 @@ final class MessageSurface {
     for (var message : messages) {
       var type = message.getDescriptorForType();
       enums.addAll(type.getEnumTypes());
-      entries.add("message " + type.getFullName());
       for (var field : type.getFields()) {
+        if (field.getOptions().getExtension(Options.internal)) {
+          continue;
+        }
         var oneof = field.getRealContainingOneof();
         entries.add(
             "field %s = %d: %s%s"
@@ -54,21 +57,7 @@ final class MessageSurface {
                     oneof == null ? "" : " in " + oneof.getName()));
       }
     }
-    for (var file : files) {
-      enums.addAll(file.getEnumTypes());
-      for (var service : file.getServices()) {
-        for (var rpc : service.getMethods()) {
-          entries.add(
-              "rpc %s: %s%s -> %s%s"
-                  .formatted(
-                      rpc.getFullName(),
-                      rpc.isClientStreaming() ? "stream " : "",
-                      rpc.getInputType().getName(),
-                      rpc.isServerStreaming() ? "stream " : "",
-                      rpc.getOutputType().getName()));
-        }
-      }
-    }
+    files.forEach(file -> enums.addAll(file.getEnumTypes()));
     for (var type : enums) {
       type.getValues()
           .forEach(value -> entries.add("enum " + value.getFullName() + " = " + value.getNumber()));

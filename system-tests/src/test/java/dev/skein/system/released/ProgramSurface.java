@@ -3,6 +3,7 @@ package dev.skein.system.released;
 import dev.skein.api.endpoint.OperationTable;
 import dev.skein.api.http.ApiConfig;
 import dev.skein.api.http.PathPattern;
+import dev.skein.state.Kinds;
 import io.grpc.CallOptions;
 import io.grpc.Channel;
 import io.grpc.ClientCall;
@@ -35,18 +36,16 @@ public final class ProgramSurface {
       Pattern.compile(
           "((SKEIN|DOCKER|XDG)_[A-Z_]+|PORT|COLUMNS|TZ|SSL_CERT_FILE)\\u0001?"); // Or a prefix.
 
-  /// Variables that Skein sets only for its own processes.
-  static final Pattern INTERNAL_VARIABLE =
-      Pattern.compile("SKEIN_(ENV_.*|EXEC|LAUNCHER|PROBE.*|TASK)");
-
   /// Classes that only consume variables of tasks. They would hide that a variable is not set.
   private static final Pattern CONSUMER =
       Pattern.compile("(?i).*(whoami|\\.train\\.|\\.chaos\\.(command|workload)\\.).*");
 
   private ProgramSurface() {}
 
-  /// Writes the surface of the build on the class path: `CHECKOUT DIRECTORY`.
+  /// Writes the surface and the object kinds of the build on the class path: `CHECKOUT DIRECTORY`.
   public static void main(String[] arguments) throws Exception {
+    var kinds = Kinds.ALL.stream().map(Object::toString).sorted().toList();
+    Files.write(Path.of(arguments[1], "kinds.txt"), kinds);
     for (var file : of(Path.of(arguments[0])).entrySet()) {
       Files.write(Path.of(arguments[1], file.getKey()), new TreeSet<>(file.getValue()));
     }
@@ -55,13 +54,14 @@ public final class ProgramSurface {
   /// The entries, by the name of their file.
   static Map<String, Collection<String>> of(Path checkout) throws Exception {
     var classes = classes();
+    var commands = new CommandSurface();
     var messages = new MessageSurface(classes.keySet());
     var metrics = classes.values().stream().flatMap(List::stream).filter(METRIC.asMatchPredicate());
     return Map.of(
         "commands.txt",
-        CommandSurface.entries(),
-        DefaultSurface.FILE,
-        DefaultSurface.entries(classes.keySet()),
+        commands.entries(),
+        "defaults.txt",
+        commands.defaults(),
         "routes.txt",
         routes(),
         "protobuf.txt",
@@ -75,7 +75,7 @@ public final class ProgramSurface {
   }
 
   /// The program's classes, each with its string constants.
-  static Map<String, List<String>> classes() throws IOException {
+  private static Map<String, List<String>> classes() throws IOException {
     var classes = new TreeMap<String, List<String>>();
     for (var entry : System.getProperty("java.class.path").split(File.pathSeparator, -1)) {
       var path = Path.of(entry);
@@ -121,7 +121,6 @@ public final class ProgramSurface {
             .forEach(use -> names.add(use.group(1)));
       }
     }
-    names.removeIf(INTERNAL_VARIABLE.asMatchPredicate());
     return names;
   }
 

@@ -20,20 +20,16 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
 
-/// The steps of `system-tests/record-release` and `system-tests/replay` that need Java.
+/// The steps of `system-tests/record-release` that need Java.
 public final class Recorder {
   private Recorder() {}
 
   /// `record WORK` notes what the swarm in that directory answers and stores, and kills it. `clean
-  /// WORK` removes what the swarm has left on the machine, and `purge DATA` does that for one node.
-  /// `sandbox WORK` starts a containerd for each node, and writes the variables that lead to it. It
-  /// also starts a registry, and writes the name of an image there to `small-image`.
+  /// WORK` removes what the swarm has left on the machine. `sandbox WORK` starts a containerd for
+  /// each node, and writes the variables that lead to it. It also starts a registry, and writes the
+  /// name of an image there to `small-image`.
   public static void main(String[] arguments) throws Exception {
     var work = Path.of(arguments[1]);
-    if (arguments[0].equals("purge")) {
-      TaskLeftovers.remove(work);
-      return;
-    }
     if (arguments[0].equals("sandbox")) {
       var sandbox = Sandbox.create(work.resolve("sandbox"));
       for (var node : List.of("m1", "w1")) {
@@ -72,8 +68,9 @@ public final class Recorder {
       var log = new Cli(manager.host()).ok("service", "logs", "--raw", "reader");
       write(out.resolve("reports.txt"), answers.reports());
       write(out.resolve("task-variables.txt"), Answers.taskVariables(log));
-      var hasMetrics = new Release(out).surface("routes.txt").contains("GET /metrics");
-      write(out.resolve("metrics.txt"), hasMetrics ? answers.metrics() : List.of());
+      write(out.resolve("metrics.txt"), answers.metrics());
+      Manual.read(work.resolve("program"), client.object("/skein/openapi.json"))
+          .removeUndocumented(out);
     }
     // The leader also writes by itself, for example its list of problems.
     var digest =
@@ -84,11 +81,9 @@ public final class Recorder {
     var stored = StoredObjects.ofManager(manager.data());
     assertThat(SnapshotCodec.digest(stored)).as("the stored state").isEqualTo(digest);
     var backup = new Release(out).backup();
-    if (Files.exists(backup)) {
-      assertThat(SnapshotCodec.digest(StoredObjects.ofBackup(backup)))
-          .as("the backup")
-          .isEqualTo(digest);
-    }
+    assertThat(SnapshotCodec.digest(StoredObjects.ofBackup(backup)))
+        .as("the backup")
+        .isEqualTo(digest);
     write(work.resolve("stored.txt"), StoredObjects.entries(stored));
   }
 
@@ -98,17 +93,15 @@ public final class Recorder {
     var release = new Release(work.resolve("out"));
     try (var client = manager.client()) {
       var digest = client.object("/skein/v1/state").get("Digest");
-      if (release.hasCommand("swarm backup")) {
-        Files.deleteIfExists(release.backup());
-        var backup =
-            Cli.words(
-                "? -H ? swarm backup --passphrase-file ? ?",
-                work + "/program/skein",
-                manager.host(),
-                work + "/passphrase",
-                release.backup().toString());
-        Command.run(List.of(backup), Map.of("SKEIN_NO_BUILD", "1")).ok();
-      }
+      Files.deleteIfExists(release.backup());
+      var backup =
+          Cli.words(
+              "? -H ? swarm backup --passphrase-file ? ?",
+              work + "/program/skein",
+              manager.host(),
+              work + "/passphrase",
+              release.backup().toString());
+      Command.run(List.of(backup), Map.of("SKEIN_NO_BUILD", "1")).ok();
       write(work.resolve("answered.txt"), new Answers(client).objects());
       assertThat(client.object("/skein/v1/state").get("Digest")).isEqualTo(digest);
       return digest.getAsString();

@@ -24,29 +24,33 @@ public record Release(Path directory) {
     }
   }
 
+  /// The newest recording, which is the only one with interface lists.
+  public static Release previous() throws IOException {
+    var listed = all().stream().filter(it -> Files.exists(it.directory.resolve("commands.txt")));
+    var releases = listed.toList();
+    assertThat(releases).as("the recordings with interface lists").hasSize(1);
+    return releases.getFirst();
+  }
+
   public static List<Release> withBackup() throws IOException {
     return all().stream().filter(release -> Files.exists(release.backup())).toList();
   }
 
-  public static List<Release> withStandby() throws IOException {
+  public static List<Release> withStandby() throws Exception {
     var releases = new ArrayList<Release>();
     for (var release : all()) {
-      if (release.hasCommand("volume failover")) {
+      if (release.objects("answered.txt").contains("service/orders is an object")) {
         releases.add(release);
       }
     }
     return releases;
   }
 
-  public boolean hasCommand(String words) throws IOException {
-    return surface("commands.txt").stream().anyMatch(it -> it.startsWith("skein " + words + ","));
-  }
-
   public Path backup() {
     return directory.resolve("swarm.backup");
   }
 
-  /// The entries of a surface file.
+  /// The entries of `kinds.txt`, or of an interface list.
   public List<String> surface(String file) throws IOException {
     return Files.readAllLines(directory.resolve(file));
   }
@@ -75,6 +79,21 @@ public record Release(Path directory) {
                 + " docs/reference/compatibility.md):\n"
                 + "  %s",
             what, this, String.join("\n  ", lost))
+        .isEmpty();
+  }
+
+  /// Fails with every entry of an interface list that this build does not have, unless the top
+  /// entry of the changelog names it.
+  public void requireKeptOrAnnounced(String file, List<String> recorded, Collection<String> today)
+      throws IOException {
+    var changelog = Files.readString(Checkout.root().resolve("CHANGELOG.md"));
+    var lost = ChangelogEntry.top(changelog).unannounced(recorded, today);
+    assertThat(lost)
+        .withFailMessage(
+            "%s of release %s: these entries are gone or have changed. If that is deliberate,"
+                + " write an upgrade step with the name in backticks in the top entry of"
+                + " CHANGELOG.md:\n  %s",
+            file, this, String.join("\n  ", lost))
         .isEmpty();
   }
 

@@ -81,6 +81,16 @@ final class ReleasedDataTest {
     }
   }
 
+  @Test
+  void onlyTheFirstThreeReleasesLackAStandby() throws Exception {
+    var withStandby = Release.withStandby();
+
+    assertThat(Release.all())
+        .filteredOn(release -> !withStandby.contains(release))
+        .map(Release::toString)
+        .containsExactlyInAnyOrder("f688669", "c23cf14b", "d2821465");
+  }
+
   private static void requireStored(Release release, ClusterState state) throws Exception {
     StoredObjects.requireKept(release, release.objects("stored.txt"), state);
   }
@@ -88,11 +98,7 @@ final class ReleasedDataTest {
   @ParameterizedTest
   @MethodSource("dev.skein.system.released.Release#all")
   void anArchiveHasEveryKindOfObjectOfItsRelease(Release release) throws Exception {
-    var kinds =
-        release.surface("protobuf.txt").stream()
-            .filter(entry -> entry.startsWith("field skein.v1.Object."))
-            .map(entry -> entry.replaceAll(".*Object\\.(\\w+) .*", "$1"))
-            .toList();
+    var kinds = release.surface("kinds.txt");
     assertThat(kinds).isNotEmpty();
     assertThat(kindsIn(release, "stored.txt")).containsAll(kinds);
     assertThat(kindsIn(release, "answered.txt"))

@@ -1,46 +1,36 @@
 package dev.skein.system.released;
 
-import static org.assertj.core.api.Assertions.assertThat;
+import static java.util.stream.Collectors.toSet;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import dev.skein.system.docs.Checkout;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 
-/// The promise to programs, as far as it can be checked without a daemon.
+/// The promise to scripts and API clients, as far as it can be checked without a daemon.
 final class ReleasedSurfaceTest {
   @TestFactory
-  List<DynamicTest> nothingThatWasReleasedIsGoneOrHasAnotherTypeOrDefault() throws Exception {
-    var today = ProgramSurface.of(Checkout.root());
-    var tests = new ArrayList<DynamicTest>();
-    for (var release : Release.all()) {
-      today.forEach((file, entries) ->
-          tests.add(
-              dynamicTest(
-                  release + "/" + file,
-                  () -> release.requireKept(file, promised(release, file), entries))));
-    }
-    return tests;
+  List<DynamicTest> whatThePreviousReleaseDocumentsIsUnchangedOrInTheChangelog() throws Exception {
+    return ProgramSurface.of(Checkout.root()).entrySet().stream()
+        .map(list -> dynamicTest(list.getKey(), () -> check(list.getKey(), list.getValue())))
+        .toList();
   }
 
-  /// The recorded entries. In `restated-defaults.txt`, a line `OLD => NEW` replaces a default that
-  /// this build states in other words. The other lines give the reasons.
-  private static List<String> promised(Release release, String file) throws IOException {
-    var entries = new ArrayList<>(release.surface(file));
-    var restated = release.directory().resolve("restated-" + file);
-    if (file.equals(DefaultSurface.FILE) && Files.exists(restated)) {
-      for (var line : Files.readAllLines(restated)) {
-        var sides = line.split(" => ", 2);
-        if (sides.length == 2) {
-          assertThat(entries.remove(sides[0])).as("%s has %s", release, sides[0]).isTrue();
-          entries.add(sides[1]);
-        }
-      }
+  private static void check(String file, Collection<String> today) throws IOException {
+    var release = Release.previous();
+    var recorded = release.surface(file);
+    if (file.equals("protobuf.txt")) {
+      // Only numbers and types are compared. The JSON list reports a removal under its public name.
+      var names = today.stream().map(ReleasedSurfaceTest::withoutNumber).collect(toSet());
+      recorded = recorded.stream().filter(entry -> names.contains(withoutNumber(entry))).toList();
     }
-    return entries;
+    release.requireKeptOrAnnounced(file, recorded, today);
+  }
+
+  private static String withoutNumber(String entry) {
+    return entry.substring(0, entry.indexOf(" = "));
   }
 }

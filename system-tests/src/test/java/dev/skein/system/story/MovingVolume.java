@@ -101,7 +101,7 @@ final class MovingVolume {
   }
 
   /// Fails unless the same task goes on writing, and no byte is lost.
-  void requireWrites() throws Exception {
+  private void requireWrites() throws Exception {
     seen = awaitRows(file("rows"));
     Await.soon(
         "the ledger grows on " + owner.name(),

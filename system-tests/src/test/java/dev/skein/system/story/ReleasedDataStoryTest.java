@@ -101,7 +101,7 @@ final class ReleasedDataStoryTest {
     var recorded = release.objects("answered.txt");
 
     awaitNewTasks(manager, "everywhere", 2, recorded);
-    requireServices(release, manager, recorded);
+    requireServices(manager, recorded);
     Await.soon(
         "the worker forwards to web",
         () -> assertThat(Http.whoami(WORKER, WEB_PORT)).containsEntry("Node", "m1"));
@@ -111,20 +111,26 @@ final class ReleasedDataStoryTest {
       manager.cli().ok(words("service update -d --replicas 1 --image ? ledger", CLUSTER.image()));
       awaitLog(manager, "ledger", "the first entry\nthe present password");
     }
-    try (var client = manager.client()) {
-      var answers = new Answers(client);
-      release.requireKept("reports.txt", release.surface("reports.txt"), answers.reports());
-      var metrics = release.surface("metrics.txt");
-      if (!metrics.isEmpty()) {
-        Await.soon(
-            "all metrics", () -> release.requireKept("metrics.txt", metrics, answers.metrics()));
-      }
+    if (release.equals(Release.previous())) {
+      requireReportsAndMetrics(release, manager);
     }
-    if (release.hasCommand("alert channel add")) {
+    if (recorded.contains("alert_channel/phone is an object")) {
       requireChannelSends(manager);
     }
     if (ROOT && Release.withStandby().contains(release)) {
       requireStandbyAndCheckpointWork(manager, worker);
+    }
+  }
+
+  private static void requireReportsAndMetrics(Release release, TestNode manager) throws Exception {
+    try (var client = manager.client()) {
+      var answers = new Answers(client);
+      var reports = release.surface("reports.txt");
+      release.requireKeptOrAnnounced("reports.txt", reports, answers.reports());
+      var metrics = release.surface("metrics.txt");
+      Await.soon(
+          "all metrics",
+          () -> release.requireKeptOrAnnounced("metrics.txt", metrics, answers.metrics()));
     }
   }
 
@@ -199,7 +205,7 @@ final class ReleasedDataStoryTest {
                 release.backup().toString()));
 
     var recorded = release.objects("answered.txt");
-    requireServices(release, manager, recorded);
+    requireServices(manager, recorded);
     requireObjects(release, manager, without(NOT_RESTORED, recorded));
   }
 
@@ -226,7 +232,7 @@ final class ReleasedDataStoryTest {
   }
 
   private static void requireObjects(Release release, TestNode manager, List<String> recorded)
-      throws IOException {
+      throws Exception {
     var kept = Release.withStandby().contains(release) ? without(PULLED, recorded) : recorded;
     try (var client = manager.client()) {
       release.requireKept("the objects", without(VOLATILE, kept), new Answers(client).objects());
@@ -238,15 +244,19 @@ final class ReleasedDataStoryTest {
   }
 
   /// New tasks answer at the published port, and get their variables, secrets and configs.
-  private static void requireServices(Release release, TestNode manager, List<String> recorded)
-      throws Exception {
+  private static void requireServices(TestNode manager, List<String> recorded) throws Exception {
     var web = awaitNewTasks(manager, "web", 1, recorded).getFirst();
     Await.soon(
         "web answers", () -> assertThat(Http.whoami(MANAGER, WEB_PORT)).containsEntry("Task", web));
     var log = awaitLog(manager, awaitNewTasks(manager, "reader", 1, recorded).getFirst(), "done");
-    release.requireKept(
-        "task-variables.txt", release.surface("task-variables.txt"), Answers.taskVariables(log));
-    if (recorded.contains("secret/password is an object")) {
+    var hasSecrets = recorded.contains("secret/password is an object");
+    var previous = Release.previous();
+    var variables =
+        previous.surface("task-variables.txt").stream()
+            .filter(name -> hasSecrets || !name.matches("SKEIN_(SECRETS|CONFIGS)_DIR"))
+            .toList();
+    previous.requireKeptOrAnnounced("task-variables.txt", variables, Answers.taskVariables(log));
+    if (hasSecrets) {
       assertThat(log.lines())
           .contains("the present password", "hello from reader", "AAH/IGJpbmFyeQ==");
     }

@@ -1,12 +1,9 @@
 package dev.skein.system.story;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import com.google.gson.JsonParser;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.proto.v1.Feature;
 import dev.skein.system.client.Tasks;
 import dev.skein.system.client.Writers;
 import dev.skein.testcluster.Await;
@@ -18,10 +15,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
@@ -29,9 +23,8 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/// A cluster that an earlier build founded moves to this one. `system-tests/upgrade` makes the
-/// earlier build and runs this test. A volume takes part as far as the earlier build has volumes,
-/// moves and standbys.
+/// A cluster that the previous release founded moves to this build. `system-tests/upgrade` builds
+/// that release and runs this test.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @EnabledIfEnvironmentVariable(
     named = "SKEIN_EARLIER",
@@ -44,22 +37,8 @@ final class UpgradeStoryTest {
   private static final Duration SOON = Duration.ofMinutes(2);
   private static final String SERVICE = "upgrade-idle";
 
-  /// A command that needs level 5.
-  private static final String[] BACKUPS =
-      "swarm update --backup-schedule @yearly --backup-dir /nonexistent --backup-secret newest"
-          .split(" ");
-
-  /// A command that level 1 has, with a setting that level 1 lacks.
-  private static final String[] PORT_OPTION =
-      ("service update -d --publish-add target=80,app=http " + SERVICE).split(" ");
-
   private static int foundedAt;
-
-  /// Null until the cluster's level has volumes.
-  private static @Nullable MovingVolume ledger;
-
-  /// The nodes that have been rolled to this build.
-  private static final Set<TestNode> upgraded = new HashSet<>();
+  private static MovingVolume ledger;
 
   private final Path earlier = Path.of(System.getenv("SKEIN_EARLIER"));
   private final Path current = Launcher.script();
@@ -85,16 +64,8 @@ final class UpgradeStoryTest {
         .cli()
         .ok("service", "create", "--name", SERVICE, "--replicas", "4", "--process", "sleep", "1d");
     foundedAt = level();
-    if (foundedAt >= Feature.FEATURE_CONTAINERS_VALUE) {
-      ledger = MovingVolume.start(first, worker, first, CLUSTER.image());
-      if (hadStandbys()) {
-        ledger.addStandby();
-      }
-    }
-  }
-
-  private static boolean hadStandbys() {
-    return foundedAt >= Feature.FEATURE_PROJECTS_VALUE;
+    ledger = MovingVolume.start(first, worker, first, CLUSTER.image());
+    ledger.addStandby();
   }
 
   @Test
@@ -111,15 +82,11 @@ final class UpgradeStoryTest {
   @Order(3)
   void aVolumeMovesBothWaysBetweenAnOldAndANewNode() throws Exception {
     roll(current, first);
-    if (ledger != null && foundedAt >= Feature.FEATURE_MACHINES_VALUE) {
-      moveForthAndBackUnderBothLeaders(ledger);
-      if (hadStandbys()) {
-        // Those moves took the standby. Without a standby, a move copies with rsync.
-        ledger.removeStandby();
-        moveForthAndBackUnderBothLeaders(ledger);
-        ledger.addStandby();
-      }
-    }
+    moveForthAndBackUnderBothLeaders(ledger);
+    // Those moves took the standby. Without a standby, a move copies every file.
+    ledger.removeStandby();
+    moveForthAndBackUnderBothLeaders(ledger);
+    ledger.addStandby();
   }
 
   private void moveForthAndBackUnderBothLeaders(MovingVolume moving) throws Exception {
@@ -132,7 +99,7 @@ final class UpgradeStoryTest {
   }
 
   private void handOverTo(TestNode leader) throws Exception {
-    // An earlier release does not repeat a hand-over that has lost its election.
+    // A hand-over can lose its election.
     Await.soon(
         leader.name() + " leads",
         () -> {
@@ -144,55 +111,21 @@ final class UpgradeStoryTest {
 
   @Test
   @Order(4)
-  void aNewFeatureIsRefusedUntilAllManagersHaveIt() throws Exception {
+  void theLevelRisesOnlyWhenAllManagersAreUpgraded() throws Exception {
+    roll(current, second, worker);
+    assertThat(level()).isEqualTo(foundedAt);
+    roll(current, last);
+    Await.soon("this build's level", () -> assertThat(level()).isEqualTo(FeatureLevels.PROGRAM));
     var passphrase =
         Files.writeString(first.directory().resolve("passphrase"), "correct horse battery");
-    String[] secret = {"secret", "create", "newest", passphrase.toString()};
-    var hasSecrets = foundedAt >= Feature.FEATURE_CONTAINERS_VALUE;
-    if (hasSecrets) {
-      first.cli().ok(secret);
-    }
-    // Later levels have no setting that a user could ask for too early.
-    if (foundedAt < Feature.FEATURE_PROJECTS_VALUE) {
-      for (var leader : List.of(last, first)) {
-        handOverTo(leader);
-        Await.soon(
-            "the leader has stored the level of n1",
-            () ->
-                assertThatThrownBy(this::useTheNewestFeature)
-                    .hasMessageContaining("update skein on n2, n3"));
-        for (var newer : hasSecrets ? List.<String[]>of() : List.of(secret, PORT_OPTION)) {
-          assertThat(first.cli().run(newer).toString()).contains("update skein on n2, n3");
-        }
-      }
-    }
-    assertThat(level()).isEqualTo(foundedAt);
-    roll(current, second, last, worker);
-    Await.soon("this build's level", () -> assertThat(level()).isEqualTo(FeatureLevels.PROGRAM));
-    if (!hasSecrets) {
-      first.cli().ok(secret);
-    }
-    first.cli().ok(BACKUPS);
-    useTheNewestFeature();
-  }
-
-  private void useTheNewestFeature() throws IOException {
-    var spec =
-        """
-        {"Name": "newest", "Mode": {"Replicated": {"Replicas": 0}},
-         "TaskTemplate": {"ContainerSpec": {"Image": "registry.invalid/app", "IPCShareable": true}}}
-        """;
-    try (var client = first.client()) {
-      client.post("/services/create", JsonParser.parseString(spec));
-    }
+    first.cli().ok("secret", "create", "backups", passphrase.toString());
+    var backups = "--backup-schedule @yearly --backup-dir /nonexistent --backup-secret backups";
+    first.cli().ok(("swarm update " + backups).split(" "));
   }
 
   @Test
   @Order(5)
   void theUpgradedClusterMovesTheVolumeToItsStandby() throws Exception {
-    if (ledger == null) {
-      ledger = MovingVolume.start(first, worker, first, CLUSTER.image());
-    }
     ledger.addStandby();
     ledger.move();
   }
@@ -201,7 +134,6 @@ final class UpgradeStoryTest {
   @Order(6)
   void aManagerBelowTheClustersLevelStopsAndKeepsItsState() throws Exception {
     assumeTrue(foundedAt < FeatureLevels.PROGRAM, "the earlier build has the same feature level");
-    assumeTrue(foundedAt > Feature.FEATURE_BASE_VALUE, "the earlier build predates feature levels");
     last.kill();
     last.useProgram(earlier);
     last.launch();
@@ -221,13 +153,7 @@ final class UpgradeStoryTest {
         restart(node, program);
         CLUSTER.awaitReady(4, 3);
         writers.awaitMore(20, SOON);
-        var _ = program.equals(current) ? upgraded.add(node) : upgraded.remove(node);
-        if (ledger != null && (upgraded.contains(first) || upgraded.contains(worker))) {
-          ledger.requireGoesOn();
-        } else if (ledger != null) {
-          // Between two earlier nodes, a new leader may never learn the owner's port.
-          ledger.requireWrites();
-        }
+        ledger.requireGoesOn();
       }
       writers.stop();
       for (var manager : managers) {
@@ -245,7 +171,6 @@ final class UpgradeStoryTest {
   }
 
   private int level() throws IOException {
-    var level = first.get("/swarm").get("FeatureLevel");
-    return FeatureLevels.known(level == null ? 0 : level.getAsInt());
+    return first.get("/swarm").get("FeatureLevel").getAsInt();
   }
 }

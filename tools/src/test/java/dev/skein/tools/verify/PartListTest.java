@@ -96,15 +96,12 @@ class PartListTest {
   }
 
   @Test
-  void everyReleaseAndEveryFuzzerHasItsParts() {
+  void thePreviousReleaseAndEveryFuzzerHaveTheirParts() {
     var names = of("release").stream().map(Part::name).toList();
-    assertThat(inputs.matches("system-tests/released/*/stories.txt"))
-        .isNotEmpty()
-        .map(file -> Path.of(file).getName(2).toString())
-        .allSatisfy(each ->
-            assertThat(names)
-                .contains(
-                    "mixed-" + each, "replay-1-" + each, "replay-2-" + each, "replay-3-" + each));
+    assertThat(inputs.matches("system-tests/released/*/commands.txt"))
+        .hasSize(1)
+        .map(file -> "mixed-" + Path.of(file).getName(2))
+        .containsExactlyElementsOf(names.stream().filter(it -> it.startsWith("mixed-")).toList());
     assertThat(inputs.matches("**/system/parser/*PropertyTest.java"))
         .isNotEmpty()
         .map(file -> file.replaceFirst(".*/(\\w+)PropertyTest.java", "fuzz-$1"))
@@ -163,6 +160,7 @@ class PartListTest {
             "simulated-months-1000",
             "simulated-months-1500",
             "story-Monitoring",
+            "story-ReleasedData",
             "story-Tutorial",
             "month",
             "month-sabotage");

@@ -180,11 +180,10 @@ groups:
           summary: "The check of repository {{ $labels.repository }} has failed or is overdue."
           description: "'skein doctor' has the cause, and 'skein volume repository check' repeats the check."
       - alert: SkeinMeshRefusesClients
-        # Clients outside a port's allow-list don't count. Older nodes lack the second metric.
+        # Clients outside a port's allow-list don't count.
         expr: >-
           sum without (instance) (
-            (rate(skein_mesh_refused_total[3m]) - rate(skein_mesh_denied_total[3m]))
-            or rate(skein_mesh_refused_total[3m])
+            rate(skein_mesh_refused_total[3m]) - rate(skein_mesh_denied_total[3m])
           ) > 0
         for: 5m
         labels: {severity: warning}

@@ -188,6 +188,8 @@ tests:
       - {series: 'skein_mesh_refused_total{job="skein-good"}', values: 0x58 1 1}
       - {series: 'skein_mesh_refused_total{job="skein-bad"}', values: 0+1x60}
       - {series: 'skein_mesh_refused_total{job="skein-scanned"}', values: 7+3x60}
+      - {series: 'skein_mesh_denied_total{job="skein-good"}', values: 0x60}
+      - {series: 'skein_mesh_denied_total{job="skein-bad"}', values: 0x60}
       - {series: 'skein_mesh_denied_total{job="skein-scanned"}', values: 0+3x60}
     promql_expr_test:
       - expr: count by (job) (ALERTS{alertname="SkeinMeshRefusesClients",alertstate="firing"})

@@ -19,6 +19,7 @@ record ChangelogEntry(List<String> spans) {
       Stream.of(
               "(?<owner>skein[\\w -]*?) (?<name>--?[\\w-]+)(=(?<value>.*)|: .*)",
               "skein (?<name>[\\w -]+)([,:] .*)?",
+              "skein [\\w -]+ (?<name>\\S+)",
               "exit code (?<name>\\d+): .*",
               "[A-Z]+ (?<name>/.*)",
               "(field|enum) \\S+\\.(?<name>\\w+) = .*",

@@ -25,6 +25,7 @@ final class ChangelogEntryTest {
           skein stack deploy --pull: policy     | --pull=always        | pull_policy
           skein node ls, arguments: 0           | skein node ls        | skein node
           skein node list: ls                   | node list            | node ls
+          skein chaos inject task.kill          | task.kill            | skein
           exit code 124: UNKNOWN                | 124                  | 1240
           GET /nodes/{name}                     | GET /nodes/{id}      | GET /nodes/{id}/stats
           Stack.DefaultsLevel: number           | DefaultsLevel        | Defaults

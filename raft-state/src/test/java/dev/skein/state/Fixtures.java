@@ -1,6 +1,7 @@
 package dev.skein.state;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Cluster;
@@ -18,13 +19,16 @@ public final class Fixtures {
   private Fixtures() {}
 
   public static Cluster cluster(String id) {
-    return Cluster.newBuilder().setId(id).build();
+    return Cluster.newBuilder().setId(id).setFeatureLevel(FeatureLevels.PROGRAM).build();
   }
 
   public static Node node(String id) {
     return Node.newBuilder()
         .setId(id)
-        .setDescription(NodeDescription.newBuilder().setHostname("host-" + id))
+        .setDescription(
+            NodeDescription.newBuilder()
+                .setHostname("host-" + id)
+                .setFeatureLevel(FeatureLevels.PROGRAM))
         .build();
   }
 

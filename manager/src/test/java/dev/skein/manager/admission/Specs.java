@@ -1,5 +1,6 @@
 package dev.skein.manager.admission;
 
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.EndpointSpec;
@@ -77,7 +78,10 @@ public final class Specs {
         .setId(id)
         .setSpec(spec(NodeRole.NODE_ROLE_WORKER))
         .setStatus(NodeStatus.newBuilder().setState(NodeState.NODE_STATE_READY))
-        .setDescription(NodeDescription.newBuilder().setHostname(hostname))
+        .setDescription(
+            NodeDescription.newBuilder()
+                .setHostname(hostname)
+                .setFeatureLevel(FeatureLevels.PROGRAM))
         .build();
   }
 
@@ -116,6 +120,7 @@ public final class Specs {
   public static Cluster cluster() {
     return Cluster.newBuilder()
         .setId("c")
+        .setFeatureLevel(FeatureLevels.PROGRAM)
         .setRootCa(RootCa.newBuilder().setDigest(DIGEST).setKey("the root's private key"))
         .build();
   }

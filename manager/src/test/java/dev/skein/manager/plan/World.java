@@ -8,6 +8,7 @@ import dev.skein.manager.plan.loop.ControlCore;
 import dev.skein.manager.plan.loop.Planners;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.TaskChangeRules;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.service.Mode;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Capability;
@@ -85,7 +86,7 @@ public final class World {
   // ---- What a user does
 
   public World cluster(long historyLimit) {
-    var cluster = Cluster.newBuilder().setId("cluster");
+    var cluster = Cluster.newBuilder().setId("cluster").setFeatureLevel(FeatureLevels.PROGRAM);
     cluster.getSpecBuilder().getOrchestrationBuilder().setTaskHistoryRetentionLimit(historyLimit);
     change(ChangeSets.create(cluster.build()));
     return this;
@@ -116,6 +117,7 @@ public final class World {
         .setDescription(
             NodeDescription.newBuilder()
                 .setHostname(name)
+                .setFeatureLevel(FeatureLevels.PROGRAM)
                 .setPlatform(Platform.newBuilder().setOs("linux").setArchitecture("x86_64"))
                 .setResources(
                     Resources.newBuilder()

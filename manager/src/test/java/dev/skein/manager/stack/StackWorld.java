@@ -59,7 +59,6 @@ abstract class StackWorld {
                   .setName(capability)
                   .setAvailable(true);
             }
-            node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
             return node;
           });
     }

@@ -18,14 +18,11 @@ import dev.skein.manager.stack.state.NameAuthors;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.model.access.Principals;
-import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DeploymentState;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.RollbackStackRequest;
@@ -101,8 +98,7 @@ public final class StackAdmission {
     var name = request.getName();
     var stack = StackRevisions.withCompleted(state, withAuths(storedOrNew(state, name), request));
     requireNotRemoved(state, stack);
-    var renewed = withDefaults(state, ExpiringStacks.renewed(state, stack, request, now), request);
-    renewed = withPasted(state, renewed, request);
+    var renewed = withPasted(ExpiringStacks.renewed(state, stack, request, now), request);
     var problems = new StackErrors();
     var timeout =
         request.hasTimeout() ? Times.duration(request.getTimeout()) : StackRevisions.TIMEOUT;
@@ -327,27 +323,12 @@ public final class StackAdmission {
     return stack.build();
   }
 
-  private static Stack withDefaults(ClusterState state, Stack stack, DeployStackRequest request)
-      throws Rejection {
-    var level = request.getDefaultsLevel();
-    if (level != 0 && level != KeptDefaults.FORMER && level != KeptDefaults.CURRENT) {
-      throw invalid(
-          "invalid DefaultsLevel %s: use %d or %d",
-          Integer.toUnsignedString(level), KeptDefaults.FORMER, KeptDefaults.CURRENT);
-    }
-    return level == 0 || FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE
-        ? stack
-        : stack.toBuilder().setDefaultsLevel(level).build();
-  }
-
   /// A deployment of some services leaves the text, which still describes the others.
-  private static Stack withPasted(ClusterState state, Stack stack, DeployStackRequest request)
-      throws Rejection {
+  private static Stack withPasted(Stack stack, DeployStackRequest request) throws Rejection {
     if (request.getPasted().getSerializedSize() > PASTED_BYTES) {
       throw invalid("the pasted text is longer than %d bytes", PASTED_BYTES);
     }
-    if (request.hasPasted()
-        && FeatureLevels.level(state.cluster()) >= Feature.FEATURE_MEANINGS_VALUE) {
+    if (request.hasPasted()) {
       return stack.toBuilder().setPasted(request.getPasted()).build();
     }
     return request.getOnlyCount() > 0 ? stack : stack.toBuilder().clearPasted().build();

@@ -4,7 +4,6 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
@@ -23,15 +22,17 @@ import java.util.function.Function;
 
 /// Answers questions about stacks, including those that only Docker's client has deployed. Pure.
 public final class StackViews {
+  /// Tells clients of release 0.9.0 to convert a Compose file with the current defaults.
+  private static final int DEFAULTS_LEVEL = 7;
+
   private StackViews() {}
 
   /// The stacks that the caller sees.
   public static StackList list(ReadScope scope) {
     var state = scope.state();
     var stacks = new TreeMap<String, StackSummary.Builder>();
-    var oldest = KeptDefaults.ofOldest(state.cluster());
     Function<String, StackSummary.Builder> named =
-        name -> StackSummary.newBuilder().setName(name).setDefaultsLevel(oldest);
+        name -> StackSummary.newBuilder().setName(name).setDefaultsLevel(DEFAULTS_LEVEL);
     Stacks.counts(state, Kinds.SERVICE)
         .forEach((name, count) -> stacks.computeIfAbsent(name, named).setServices(count));
     for (var stack : state.objects(Kinds.STACK).values()) {
@@ -43,10 +44,9 @@ public final class StackViews {
       summary
           .setRevision(latest.getNumber())
           .setState(latest.getState())
-          .setDefaultsLevel(KeptDefaults.of(state.cluster(), stack))
           .setUpdatedAt(stack.getUpdatedAt());
     }
-    var list = StackList.newBuilder().setDefaultsLevel(KeptDefaults.ofNew(state.cluster()));
+    var list = StackList.newBuilder().setDefaultsLevel(DEFAULTS_LEVEL);
     stacks.keySet().removeIf(name -> !scope.seesStack(name));
     stacks.values().forEach(list::addStacks);
     return list.build();

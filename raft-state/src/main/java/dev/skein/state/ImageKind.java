@@ -3,13 +3,15 @@ package dev.skein.state;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.task.TaskImages;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Image;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Images. Their rules decide races between changes that were admitted on the same state.
 final class ImageKind extends Kind<Image> {
+  /// The feature level that raised the limit of images. A replayed log can have older entries.
+  private static final int RAISED_LIMIT_LEVEL = 12;
+
   ImageKind() {
     super(Image.getDefaultInstance(), StateLimits.IMAGES);
   }
@@ -38,7 +40,7 @@ final class ImageKind extends Kind<Image> {
   /// They refuse an image beyond their limit, and all managers must apply the log alike.
   private static boolean hasOlderManagers(StateEditor editor) {
     return editor.values(Kinds.CLUSTER).stream()
-        .anyMatch(cluster -> FeatureLevels.level(cluster) < Feature.FEATURE_HOUSEKEEPING_VALUE);
+        .anyMatch(cluster -> FeatureLevels.level(cluster) < RAISED_LIMIT_LEVEL);
   }
 
   private @Nullable String takenTag(@Nullable Image before, Image after, StateEditor editor) {

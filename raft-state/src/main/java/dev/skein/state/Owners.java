@@ -15,8 +15,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// The stacks that volumes and pushed images belong to. An [Ownership] record decides. Without one,
-/// as below feature level 9, [StackPrefixes] decides among the known stacks. Made for one state;
-/// not thread-safe.
+/// [StackPrefixes] decides among the known stacks. Made for one state; not thread-safe.
 public final class Owners {
   /// The id of a volume's record is this prefix and the volume's name.
   public static final String VOLUME = "volume/";

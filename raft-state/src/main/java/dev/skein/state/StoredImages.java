@@ -1,10 +1,8 @@
 package dev.skein.state;
 
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Blob;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HolderState;
 import dev.skein.proto.v1.Holding;
 import dev.skein.proto.v1.Image;
@@ -103,9 +101,7 @@ public final class StoredImages {
 
   /// Whether a node can be asked for a copy now.
   public static boolean canHold(Node node) {
-    return NodeStates.isReady(node)
-        && !node.getStatus().getShuttingDown()
-        && FeatureLevels.level(node) >= Feature.FEATURE_MACHINES_VALUE;
+    return NodeStates.isReady(node) && !node.getStatus().getShuttingDown();
   }
 
   /// The images that a node is to keep.

@@ -17,7 +17,6 @@ import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.route.admission.SharedHostWarnings;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.service.admission.GenericResourceRules;
 import dev.skein.manager.service.admission.ServiceAdmission;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.admission.RepositoryAdmission;
@@ -136,7 +135,6 @@ public final class Admission {
     for (var change : admitted.changes()) {
       var object = change.hasCreate() ? change.getCreate() : change.getUpdate();
       requireKnown(state, object);
-      GenericResourceRules.requireKnown(state, object.getService().getSpec());
     }
     var warnings = new ArrayList<>(admitted.warnings());
     warnings.addAll(VolumeWarnings.of(state, admitted));

@@ -12,20 +12,17 @@ import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.DurationRules;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
-import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.route.admission.ClusterRoutingRules;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.ExtensionFields;
 import dev.skein.manager.tunnel.admission.TunnelRules;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.container.ContainerSettingRules;
 import dev.skein.model.log.LogSettingRules;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.ContainerSpec;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.PlacementStrategy;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.state.ChangeSets;
@@ -65,14 +62,10 @@ record ClusterAdmission(SecureRandom random) {
         spec = spec.toBuilder().setTaskFirewall(cluster.getSpec().getTaskFirewall()).build();
       }
       if (spec.getImageRetention() == 0) {
-        // Older managers accept "off" too.
+        // "Off" is stored as an absent field.
         spec = spec.toBuilder().clearImageRetention().build();
       }
       check(spec);
-      if (spec.getTaskFirewall().getEnabled()
-          && !cluster.getSpec().getTaskFirewall().getEnabled()) {
-        requireOfAllNodes(state, Feature.FEATURE_OWNERS, "enforce the task firewall");
-      }
       TunnelRules.checkChange(state, spec.getTunnel());
       ClusterRoutingRules.checkChange(state, spec.getRouting());
       ApiPortRules.checkChange(state, spec);
@@ -137,18 +130,7 @@ record ClusterAdmission(SecureRandom random) {
           "the root is being rotated already: \"skein swarm ca --wait\" shows the nodes that it"
               + " waits for");
     }
-    requireOfAllNodes(state, Feature.FEATURE_CONTAINERS, "follow a rotation");
     cluster.setRootRotation(RootAuthority.of(cluster.getRootCa(), random).rotation(now));
-  }
-
-  private static void requireOfAllNodes(ClusterState state, Feature feature, String ability)
-      throws Rejection {
-    for (var node : state.nodes().values()) {
-      // Managers learn a node's platform and level when it first connects.
-      if (node.getDescription().hasPlatform() && FeatureLevels.level(node) < feature.getNumber()) {
-        throw precondition("node %s can't %s: update skein on it", NodeNames.of(node), ability);
-      }
-    }
   }
 
   static void check(ClusterSpec spec) throws Rejection {

@@ -6,10 +6,8 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 import dev.skein.common.net.Cidr;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.Lans;
 import dev.skein.model.network.Networks;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.state.ClusterState;
@@ -30,11 +28,6 @@ final class LanRules {
   /// @param network with its subnets
   static void check(ClusterState state, Network network) throws Rejection {
     var spec = network.getSpec();
-    if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
-      throw precondition(
-          "not all managers know the network driver %s yet: update skein on them",
-          spec.getDriver());
-    }
     if (spec.getIngress() || spec.getInternal() || Networks.isEncrypted(spec)) {
       throw invalid("a LAN network cannot be ingress, internal or encrypted");
     }

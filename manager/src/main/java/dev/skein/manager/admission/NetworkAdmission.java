@@ -14,12 +14,10 @@ import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.Lans;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Subnet;
 import dev.skein.model.node.NodeStates;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkSpec;
@@ -233,11 +231,6 @@ final class NetworkAdmission implements KindRules<Network> {
       var family = subnet.cidr().isIpv4() ? ipv4 : ipv6;
       if (family.stream().map(Subnet::cidr).anyMatch(subnet.cidr()::overlaps)) {
         throw invalid("subnet %s overlaps another subnet of the network", config.getSubnet());
-      }
-      if (!family.isEmpty()
-          && FeatureLevels.level(state.cluster()) < Feature.FEATURE_OPERATIONS_VALUE) {
-        throw precondition(
-            "subnet %s is one too many until all managers are updated", config.getSubnet());
       }
       family.add(subnet);
       network.getSpecBuilder().getIpamBuilder().addConfig(subnet.config());

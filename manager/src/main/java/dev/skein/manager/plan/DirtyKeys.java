@@ -4,7 +4,6 @@ import com.google.protobuf.Message;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Node;
@@ -114,7 +113,6 @@ public final class DirtyKeys {
       case Service service when change.before() instanceof Service was ->
           !was.getSpec().getTaskTemplate().equals(service.getSpec().getTaskTemplate())
               || !Stacks.owner(Kinds.SERVICE, was).equals(Stacks.owner(Kinds.SERVICE, service));
-      case Cluster cluster -> cluster.getOwnersPending();
       case Stack _ -> change.isCreate();
       case Image image when change.before() instanceof Image was && !change.isRemove() ->
           !ImageTags.areSame(was, image);

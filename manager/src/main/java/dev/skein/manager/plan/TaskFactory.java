@@ -11,7 +11,6 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.Version;
-import dev.skein.state.ClusterState;
 import dev.skein.state.IdSource;
 import dev.skein.state.SpecRevisions;
 import java.time.Instant;
@@ -51,11 +50,11 @@ public final class TaskFactory {
   /// A replacement outside of updates. It keeps the slot's revision: only the update planner
   /// changes that, and it may have stopped for a reason.
   public Task.Builder successor(
-      ClusterState state, Service service, Task task, Slot slot, TaskState desired, Instant now) {
+      Service service, Task task, Slot slot, TaskState desired, Instant now) {
     var version =
         SpecRevisions.has(service, task) ? task.getSpecVersion() : service.getSpecVersion();
     var successor = withRestartsOf(task, create(service, slot, version, desired, now));
-    return SlotData.passOn(state, service, task, successor);
+    return SlotData.passOn(service, task, successor);
   }
 
   /// Lets a successor continue its predecessor's counts of restarts and failures.

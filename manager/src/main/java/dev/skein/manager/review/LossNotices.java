@@ -3,9 +3,7 @@ package dev.skein.manager.review;
 import dev.skein.common.time.Times;
 import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Problem;
@@ -48,8 +46,7 @@ public final class LossNotices {
             .collect(Collectors.groupingBy(Loss::getSubject));
     if (bySubject.isEmpty()
         || cluster == null
-        || state.objects(Kinds.ALERT_CHANNEL).size() == 0
-        || FeatureLevels.level(cluster) < Feature.FEATURE_MEANINGS_VALUE) {
+        || state.objects(Kinds.ALERT_CHANNEL).size() == 0) {
       return List.of();
     }
     var notices = new ArrayList<>(recent(state, now));

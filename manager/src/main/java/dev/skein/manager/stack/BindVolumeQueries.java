@@ -7,15 +7,12 @@ import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.model.access.Principals;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.stack.SeedManifests;
 import dev.skein.proto.v1.BindQuery;
 import dev.skein.proto.v1.BindReport;
 import dev.skein.proto.v1.BindVolume;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.MountSpec;
-import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.SeedOffer;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UserRole;
@@ -43,13 +40,11 @@ public record BindVolumeQueries(ClusterState state, VolumeQueries questions) {
     }
     var report = BindReport.newBuilder();
     var foreign = new HashSet<String>();
-    var hasManifests = false;
     for (var service : state.objects(Kinds.SERVICE).values()) {
       var owner = Stacks.owner(Kinds.SERVICE, service);
       for (var mount : mounts(service.getSpec())) {
         if (owner.equals(stack) && isBindOf(stack, mount.getSource())) {
           report.addVolumesBuilder().setName(mount.getSource());
-          hasManifests |= mount.getVolumeOptions().hasProjectBind();
         } else if (owner.startsWith(stack + "_") && isBindOf(owner, mount.getSource())) {
           foreign.add(mount.getSource());
         }
@@ -60,16 +55,14 @@ public record BindVolumeQueries(ClusterState state, VolumeQueries questions) {
     var asked = query.toBuilder().clearOffers();
     offers.stream().filter(offer -> isOwn.test(offer.getVolume())).forEach(asked::addOffers);
     report.addAllVolumes(ask(asked.build(), isOwn));
-    // A stack never goes back, because its single files would lose their volumes.
-    hasManifests |= report.getVolumesList().stream().anyMatch(each -> !each.getPath().isEmpty());
-    return report.setOutdated(hasManifests ? "" : outdated()).build();
+    return report.build();
   }
 
-  /// A node's own answer counts. For a silent, older or removed node, its claims do.
+  /// A node's own answer counts. For a silent or removed node, its claims do.
   private List<BindVolume> ask(BindQuery query, Predicate<String> isOwn) {
-    var able = state.nodes().values().stream().filter(BindVolumeQueries::isCurrent).toList();
-    var answers = questions.askAll(able, VolumeQuestion.newBuilder().setBinds(query), PATIENCE);
-    var nodes = new LinkedHashSet<>(state.nodes().values());
+    var members = List.copyOf(state.nodes().values());
+    var answers = questions.askAll(members, VolumeQuestion.newBuilder().setBinds(query), PATIENCE);
+    var nodes = new LinkedHashSet<>(members);
     nodes.addAll(VolumeClaimHolders.of(state));
     var found = new LinkedHashSet<BindVolume>();
     for (var node : nodes) {
@@ -79,10 +72,7 @@ public record BindVolumeQueries(ClusterState state, VolumeQueries questions) {
         answer.getBindsList().forEach(each -> found.add(each.toBuilder().setNode(name).build()));
         continue;
       }
-      var problem =
-          answer != null
-              ? answer.getError()
-              : state.node(node.getId()) == null ? "it was removed" : "it runs an older version";
+      var problem = answer != null ? answer.getError() : "it was removed";
       var silent = BindVolume.newBuilder().setNode(name).setProblem(problem);
       node.getVolumeClaimsList().stream()
           .map(VolumeClaim::getVolume)
@@ -110,21 +100,6 @@ public record BindVolumeQueries(ClusterState state, VolumeQueries questions) {
                 .build())
         .distinct()
         .toList();
-  }
-
-  private String outdated() {
-    if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
-      return "not all managers are upgraded";
-    }
-    return state.nodes().values().stream()
-        .filter(node -> !isCurrent(node) && node.hasDescription())
-        .map(node -> "node " + NodeNames.of(node) + " runs an older version")
-        .findFirst()
-        .orElse("");
-  }
-
-  private static boolean isCurrent(Node node) {
-    return FeatureLevels.level(node) >= Feature.FEATURE_PROJECTS_VALUE;
   }
 
   private static boolean isBindOf(String stack, String volume) {

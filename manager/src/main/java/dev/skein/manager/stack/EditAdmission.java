@@ -11,14 +11,12 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.stack.StackAdmission.Decision;
 import dev.skein.manager.stack.state.NameAuthors;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DeploymentMark;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.EditSecretRequest;
 import dev.skein.proto.v1.EditServiceRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Stack;
@@ -141,7 +139,6 @@ final class EditAdmission {
         latest.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED
             || (Stacks.isDeploying(stack) && latest.getEdited() && latest.getRestores() == 0);
     if (!isSettled
-        || FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE
         || Stacks.definition(state, latest).getServicesList().stream()
             .noneMatch(wanted ->
                 new ServiceDeployStep(state, stack, wanted, _ -> false, now).hasDrifted())) {
@@ -219,7 +216,7 @@ final class EditAdmission {
             .setDefinitionId(definition.getId())
             .setTimeout(Times.proto(StackRevisions.TIMEOUT))
             .setPrepared(true)
-            .setEdited(FeatureLevels.level(state.cluster()) >= Feature.FEATURE_PROJECTS_VALUE)
+            .setEdited(true)
             .setMessage("edit: " + StackAdmission.summary(answer.getChangesList()));
     trial.update(
         Kinds.STACK,

@@ -9,7 +9,6 @@ import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.session.VolumeReportSanitizer;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Mode;
 import dev.skein.model.stack.SharedVolumes;
@@ -17,7 +16,6 @@ import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.DataSources;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.MountSpec;
@@ -68,11 +66,7 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
     if (added.isEmpty() && !addsAnonymous) {
       return CompletableFuture.completedFuture(new FoundData(Map.of()));
     }
-    var able =
-        state.nodes().values().stream()
-            .filter(NodeStates::isReady)
-            .filter(node -> FeatureLevels.level(node) >= Feature.FEATURE_MEANINGS_VALUE)
-            .toList();
+    var able = state.nodes().values().stream().filter(NodeStates::isReady).toList();
     return nodes
         .startAsking(able, VolumeQuestion.newBuilder().setData(asked), PATIENCE)
         .thenApply(FoundData::new);

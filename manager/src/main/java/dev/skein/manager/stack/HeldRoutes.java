@@ -5,7 +5,6 @@ import dev.skein.manager.route.state.RouteTable;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.route.RouteGuards;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
@@ -29,8 +28,7 @@ final class HeldRoutes {
     var revision = Stacks.latest(stack);
     var level = FeatureLevels.level(before.cluster());
     // An edit takes no steps, and leaves what a failed deployment has left.
-    if (level < Feature.FEATURE_MEANINGS_VALUE
-        || (revision.getEdited() && revision.getRestores() == 0)) {
+    if (revision.getEdited() && revision.getRestores() == 0) {
       return stack.getHeldRoutesList();
     }
     var old = RouteTable.of(before);

@@ -21,14 +21,12 @@ import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.network.Ports;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.DeploymentState;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
@@ -241,8 +239,7 @@ public final class StackPlanner implements Planner {
       wakeAt(new RecordedWait(since, OUTCOME_WAIT).end(now));
       if (!outcome.isOpen()
           || !changesAt.isAfter(now)
-          || (revision.getRollbackOnFailure() && StackRevisions.earlierGood(stack) != null)
-          || FeatureLevels.level(state.cluster()) < Feature.FEATURE_WORKLOADS_VALUE) {
+          || (revision.getRollbackOnFailure() && StackRevisions.earlierGood(stack) != null)) {
         return failed(outcome.failure(), outcome);
       }
       wakeAt(deployment.changesAt());

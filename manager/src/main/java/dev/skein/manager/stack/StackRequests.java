@@ -13,14 +13,12 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.access.Principals;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.review.Consent;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.EditSecretRequest;
 import dev.skein.proto.v1.EditServiceRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RenewRunRequest;
 import dev.skein.proto.v1.RollbackStackRequest;
@@ -120,13 +118,10 @@ public record StackRequests(
     }
   }
 
-  /// Returns false if the cluster can't store the order. The client's repeated requests then take
-  /// all steps.
+  /// Returns false if the cluster has no room for the order. The client's repeated requests then
+  /// take all steps.
   private boolean order(String stack, Steps steps) throws StatusException, InterruptedException {
     var state = UnaryResponse.await(store.read());
-    if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE) {
-      return false;
-    }
     Mutation.ForDeployers order =
         latest -> new AdmissionResult(stack, steps.on(latest).orders(), List.of());
     try {

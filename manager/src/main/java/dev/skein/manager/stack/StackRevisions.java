@@ -5,12 +5,10 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.route.Routes;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.DeploymentState;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackRevision;
 import dev.skein.proto.v1.StackServiceState;
@@ -67,8 +65,7 @@ final class StackRevisions {
   /// Notes in a successful latest revision which services have completed with its specs.
   static Stack withCompleted(ClusterState state, Stack stack) {
     if (stack.getRevisionsCount() == 0
-        || Stacks.latest(stack).getState() != DeploymentState.DEPLOYMENT_STATE_DEPLOYED
-        || FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
+        || Stacks.latest(stack).getState() != DeploymentState.DEPLOYMENT_STATE_DEPLOYED) {
       return stack;
     }
     var names = new TreeSet<>(Stacks.latest(stack).getCompletedList());
@@ -165,9 +162,6 @@ final class StackRevisions {
                     + data(stack)
                     + closed(stack))
             .setFailedTaskId(failure.taskId());
-    if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_WORKLOADS_VALUE) {
-      revision.getServicesBuilderList().forEach(StackServiceStatus.Builder::clearFailedTaskId);
-    }
     if (!revision.getRollbackOnFailure() || hasChangedNothing(Stacks.latest(stack))) {
       return withLatest(stack, revision);
     }

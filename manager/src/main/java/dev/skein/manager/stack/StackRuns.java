@@ -16,7 +16,6 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.SecretVariables;
@@ -27,7 +26,6 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.DeployStackRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Healthcheck;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Principal;
@@ -178,7 +176,7 @@ public final class StackRuns {
     return spec;
   }
 
-  /// Ties the run to the node of its data, and keeps it off nodes that can't attach a client to it.
+  /// Ties the run to the node of its data.
   private static List<String> constraints(ClusterState state, ServiceSpec spec) throws Rejection {
     var volumes = VolumeLocator.volumesOf(spec.getTaskTemplate());
     var deployed = state.serviceByName(spec.getName());
@@ -211,11 +209,7 @@ public final class StackRuns {
     if (holder != null) {
       requireUsable(state, holder, spec.getName());
     }
-    var older =
-        state.nodes().values().stream()
-            .filter(node -> FeatureLevels.level(node) < Feature.FEATURE_PROJECTS_VALUE)
-            .map(node -> "node.id!=" + node.getId());
-    return Stream.concat(home.stream().map(id -> "node.id==" + id), older).toList();
+    return home.stream().map(id -> "node.id==" + id).toList();
   }
 
   /// The scheduler would only say that a constraint does not hold, which the user never wrote.
@@ -234,8 +228,6 @@ public final class StackRuns {
       throw Rejection.precondition(
           "%s, but takes no new tasks: run \"skein node update --availability active %s\"",
           has, name);
-    } else if (FeatureLevels.level(holder) < Feature.FEATURE_PROJECTS_VALUE) {
-      throw Rejection.invalid("%s, but is too old for this command: update skein there", has);
     }
   }
 

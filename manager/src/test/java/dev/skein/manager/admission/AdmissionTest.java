@@ -20,7 +20,6 @@ import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.Endpoint;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.GlobalMode;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -52,8 +51,6 @@ import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 class AdmissionTest {
   private static final Instant NOW = Instant.parse("2026-01-02T03:04:05Z");
@@ -86,7 +83,7 @@ class AdmissionTest {
   }
 
   @Test
-  void aResourceIsReservedByNameOnlyOnceAllManagersCan() {
+  void aResourceIsReservedByName() {
     var spec = Specs.web().toBuilder();
     spec.getTaskTemplateBuilder()
         .getResourcesBuilder()
@@ -95,27 +92,15 @@ class AdmissionTest {
         .getNamedResourceSpecBuilder()
         .setKind("gpu")
         .setValue("one");
-    setLevel(Feature.FEATURE_OPERATIONS_VALUE);
-    assertThat(refusal(create(spec.build())))
-        .contains("can reserve a generic resource by its name");
-    setLevel(Feature.FEATURE_MACHINES_VALUE);
     admit(create(spec.build()));
     assertThat(service("web").getSpec()).isEqualTo(spec.build());
   }
 
   @Test
-  void aRoutesHostHasAnUnderscoreOnlyOnceAllManagersAcceptIt() {
+  void aRoutesHostMayHaveAnUnderscore() {
     var spec = Specs.web().toBuilder().addRoutes(RouteText.parse("a_b.test:80")).build();
-    setLevel(Feature.FEATURE_PROJECTS_VALUE - 1);
-    assertThat(refusal(create(spec))).contains("not all managers accept an underscore");
-    setLevel(Feature.FEATURE_PROJECTS_VALUE);
     admit(create(spec));
     assertThat(service("web").getSpec().getRoutes(0).getHost()).isEqualTo("a_b.test");
-  }
-
-  private void setLevel(int level) {
-    var cluster = Objects.requireNonNull(state().cluster()).toBuilder().setFeatureLevel(level);
-    store.commit(ChangeSets.of(NOW, ChangeSets.update(cluster.build())));
   }
 
   // ---- Services
@@ -234,16 +219,14 @@ class AdmissionTest {
         .isEqualTo(NOW.getEpochSecond());
   }
 
-  @ParameterizedTest
-  @CsvSource({"7, UPDATE_CODE_UNSPECIFIED", "8, UPDATE_CODE_MANUAL_ROLLBACK"})
-  void aRollbackHasItsCodeOnceAllManagersKnowCodes(int level, UpdateCode code) {
-    setLevel(level);
+  @Test
+  void aRollbackHasItsCode() {
     admit(create(Specs.web()));
     admit(update(changed("web", command("sleep", "200"))));
     admit(update(UpdateServiceRequest.newBuilder().setRef("web").setRollback(true)));
     var status = service("web").getUpdateStatus();
     assertThat(status.getMessage()).isEqualTo("manually requested rollback");
-    assertThat(status.getMessageCode()).isEqualTo(code);
+    assertThat(status.getMessageCode()).isEqualTo(UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK);
   }
 
   @Test
@@ -468,19 +451,12 @@ class AdmissionTest {
     assertThat(state().nodes().size()).isEqualTo(1);
   }
 
-  @ParameterizedTest
-  @CsvSource({
-    "8, NODE_CODE_RESTARTING, other words",
-    "1, NODE_CODE_UNSPECIFIED, the daemon restarts; the node keeps its tasks until"
-        + " 2026-01-01T00:02:00Z"
-  })
-  void aWorkerWhoseDaemonHasStoppedIsRemovedWithoutForce(int level, NodeCode code, String message) {
-    setLevel(level);
+  @Test
+  void aWorkerWhoseDaemonHasStoppedIsRemovedWithoutForce() {
     var stopped =
         NodeStatus.newBuilder()
             .setState(NodeState.NODE_STATE_DISCONNECTED)
-            .setMessageCode(code)
-            .setMessage(message);
+            .setMessageCode(NodeCode.NODE_CODE_RESTARTING);
     addNode(worker("w1", "away").toBuilder().setStatus(stopped).build());
     admit(removeNode("away", false));
     assertThat(state().nodes().size()).isEqualTo(1);

@@ -1,15 +1,11 @@
 package dev.skein.manager.admission;
 
-import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.capacity.admission.RearrangeAdmission;
 import dev.skein.manager.plan.World;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Consolidation;
 import dev.skein.proto.v1.NodeAvailability;
-import dev.skein.state.ChangeSets;
 import java.security.SecureRandom;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -19,7 +15,7 @@ class ByUsageAdmissionTest {
   private final Admission admission = new Admission(List::of, new SecureRandom());
 
   @Test
-  void aLargePlanIsCutBetweenNodesAndNeedsTheFeatureLevel() throws Exception {
+  void aLargePlanIsCutBetweenNodes() throws Exception {
     var plan = Consolidation.newBuilder();
     for (var node : List.of("a", "b")) {
       plan.addNodesBuilder().setId(node).setEmptied(true);
@@ -28,11 +24,6 @@ class ByUsageAdmissionTest {
       }
     }
     var apply = new RearrangeAdmission.ByUsage(plan.build(), 0, "id", world.now());
-    assertThatThrownBy(() -> admission.admit(world.state(), apply))
-        .hasMessageContaining("not all managers know");
-
-    var cluster = requireNonNull(world.state().cluster()).toBuilder();
-    world.change(ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build()));
     var admitted = admission.admit(world.state(), apply);
 
     assertThat(admitted.changes()).hasSize(2);

@@ -28,7 +28,7 @@ class HostWarningsTest {
 
   private final Admission admission = new Admission(List::of, new SecureRandom());
   private final World world =
-      new World().cluster(5).featureLevel(FeatureLevels.PROGRAM).nodes("n1", "n2");
+      new World().cluster(5).nodes("n1", "n2");
 
   private void host(String name, String text) throws Exception {
     var host = TextFormat.parse(text, NodeHost.class);

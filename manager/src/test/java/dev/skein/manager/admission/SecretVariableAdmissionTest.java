@@ -5,21 +5,17 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.task.FileReference;
 import dev.skein.model.task.SecretVariables;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateServiceRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.ServiceSpec;
-import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.UpdateObjectRequest;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.InMemoryStore;
@@ -39,7 +35,7 @@ final class SecretVariableAdmissionTest {
 
   @Test
   void aVariableRotatesAndKeepsItsSecretInUse() throws Rejection {
-    begin(FeatureLevels.PROGRAM, "one");
+    begin("one");
     create(using("A", "b.c-d"));
     rotate("two");
     var task = ObjectLookup.service(store.state(), "web").getSpec().getTaskTemplate();
@@ -52,7 +48,7 @@ final class SecretVariableAdmissionTest {
 
   @Test
   void namesAreValidAndDistinct() throws Rejection {
-    begin(FeatureLevels.PROGRAM, "one");
+    begin("one");
     for (var name : List.of("", "1A", "A B", "A=hunter2", "SKEIN_PROBE", "A".repeat(256))) {
       assertThatThrownBy(() -> create(using(name)))
           .hasMessageContaining("invalid environment variable name")
@@ -66,7 +62,7 @@ final class SecretVariableAdmissionTest {
 
   @Test
   void aProcessGetsNoVariableThatLoadsCodeAsRoot() throws Rejection {
-    begin(FeatureLevels.PROGRAM, "one");
+    begin("one");
     for (var name : List.of("LD_PRELOAD", "LD_LIBRARY_PATH", "LD_DEBUG_OUTPUT", "GCONV_PATH")) {
       assertThatThrownBy(() -> create(process(using(name))))
           .hasMessageContaining(name + " configures the C library");
@@ -81,7 +77,7 @@ final class SecretVariableAdmissionTest {
 
   @Test
   void aVirtualMachineIsRefused() throws Rejection {
-    begin(FeatureLevels.PROGRAM, "one");
+    begin("one");
     var vm = using("A");
     vm.getTaskTemplateBuilder().setRuntime("vm").getContainerSpecBuilder().setImage("debian");
     assertThatThrownBy(() -> create(vm)).hasMessageContaining("a virtual machine can't get");
@@ -89,7 +85,7 @@ final class SecretVariableAdmissionTest {
 
   @Test
   void theLimitCountsAllVariablesOfATask() throws Rejection {
-    begin(FeatureLevels.PROGRAM, "x".repeat(SecretVariables.BYTES_MAX - "A=".length()) + "\n");
+    begin("x".repeat(SecretVariables.BYTES_MAX - "A=".length()) + "\n");
     assertThatThrownBy(() -> create(using("AB"))).hasMessageContaining("120 KiB");
     assertThatThrownBy(() -> create(using("A", "B"))).hasMessageContaining("120 KiB");
     create(using("A"));
@@ -97,7 +93,7 @@ final class SecretVariableAdmissionTest {
 
   @Test
   void aRotationIsRefusedIfAVariableCannotHoldTheValue() throws Rejection {
-    begin(FeatureLevels.PROGRAM, "one");
+    begin("one");
     create(using("A"));
     assertThatThrownBy(() -> rotate("a\0b"))
         .hasMessage(
@@ -115,18 +111,8 @@ final class SecretVariableAdmissionTest {
                 .isEqualTo(Map.of("A", value)));
   }
 
-  @Test
-  void olderManagersAndWorkersGetNoVariables() throws Rejection {
-    begin(Feature.FEATURE_WORKLOADS_VALUE, "one");
-    assertThatThrownBy(() -> create(using("A"))).hasMessageContaining("secret_env");
-    var revision = SpecRevision.newBuilder().setTask(using("A").getTaskTemplate()).build();
-    assertThat(NodeRequirements.of(revision).featureLevel())
-        .isEqualTo(Feature.FEATURE_HOUSEKEEPING_VALUE);
-  }
-
-  private void begin(int level, String data) throws Rejection {
-    var cluster = Specs.cluster().toBuilder().setFeatureLevel(level).build();
-    store.commit(ChangeSets.of(NOW, List.of(ChangeSets.create(cluster))));
+  private void begin(String data) throws Rejection {
+    store.commit(ChangeSets.of(NOW, List.of(ChangeSets.create(Specs.cluster()))));
     var request = CreateObjectRequest.newBuilder().setObject(Kinds.SECRET.wrap(secret(data)));
     commit(new Mutation.CreateObject(request.build(), "v1"));
   }

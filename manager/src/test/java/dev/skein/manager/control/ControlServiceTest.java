@@ -207,11 +207,6 @@ class ControlServiceTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void nodesInspectNoPathOfARefusedRequest(boolean asStack) throws Throwable {
-    var cluster = store.state().clusterOrEmpty().toBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
-    var node = worker("w2", "gamma").toBuilder();
-    node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
-    store.store.commit(
-        ChangeSets.of(NOW, ChangeSets.update(cluster.build()), ChangeSets.create(node.build())));
     var spec = ServiceSpec.newBuilder().setName("shop_web").putLabels(Tenant.LABEL, "shop");
     spec.getTaskTemplateBuilder()
         .getContainerSpecBuilder()
@@ -241,8 +236,8 @@ class ControlServiceTest {
     var askedBeforeCommit = new CopyOnWriteArrayList<String>();
     store.beforeProposals.add(() -> askedBeforeCommit.addAll(askedNodes));
     request.accept(control());
-    assertThat(askedBeforeCommit).containsExactly("w2");
-    assertThat(askedNodes).containsExactly("w2");
+    assertThat(askedBeforeCommit).containsExactly("m1", "w1");
+    assertThat(askedNodes).containsExactly("m1", "w1");
   }
 
   @Test

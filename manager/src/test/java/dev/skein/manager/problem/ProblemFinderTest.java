@@ -16,10 +16,8 @@ import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.FailureAction;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
@@ -48,10 +46,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -59,12 +55,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class ProblemFinderTest {
   private final World world = new World().cluster(5).nodes("a", "b");
   private final List<PeerStatus> peers = new ArrayList<>();
-
-  @BeforeEach
-  void raiseTheLevel() {
-    var cluster = world.state().cluster().toBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
-    world.change(ChangeSets.update(cluster.build()));
-  }
 
   private List<Problem> problems() {
     return ProblemFinder.of(new Observation(world.state(), Map.of(), peers, world.now()));
@@ -81,14 +71,9 @@ final class ProblemFinderTest {
   }
 
   @Test
-  void aReceiverOfLogsThatIsDownIsOneProblemAndAnOlderNodeIsAnother() {
-    world.node(
-        "old",
-        node ->
-            node.setDescription(
-                node.getDescription().toBuilder().setFeatureLevel(Feature.FEATURE_MACHINES_VALUE)));
+  void aReceiverOfLogsThatIsDownIsOneProblem() {
     var failed = NodeStats.newBuilder().setLogForwardingError("Connection refused").build();
-    var stats = Map.of("a", failed, "b", failed, "old", NodeStats.getDefaultInstance());
+    var stats = Map.of("a", failed, "b", failed);
     assertThat(ProblemFinder.of(new Observation(world.state(), stats, peers, world.now())))
         .isEmpty();
 
@@ -97,7 +82,7 @@ final class ProblemFinderTest {
     world.change(ChangeSets.update(cluster.build()));
 
     var problems = ProblemFinder.of(new Observation(world.state(), stats, peers, world.now()));
-    assertThat(ids(problems)).containsExactly("log-forwarding/logs", "log-forwarding/old");
+    assertThat(ids(problems)).containsExactly("log-forwarding/logs");
     assertThat(problems.getFirst().getCause())
         .isEqualTo("Node a and 1 more can't forward logs to tcp://logs:514: Connection refused.");
   }
@@ -142,7 +127,8 @@ final class ProblemFinderTest {
   @EnumSource(names = {"TASK_STATE_STARTING", "TASK_STATE_RUNNING"})
   void aHealthCheckThatCannotRunIsAProblemAtOnce(TaskState state) {
     world.create(replicated("erp", 1)).workExcept(_ -> true);
-    world.report(world.slot("erp", 1), state, "the health check can't run: allow it");
+    var error = "the health check can't run: allow it";
+    world.report(world.slot("erp", 1), state, TaskCode.TASK_CODE_UNCHECKED, error);
 
     assertThat(ids()).containsExactly("replicas-failing/erp");
     assertThat(problems().getFirst().getCause()).endsWith("the health check can't run: allow it.");
@@ -161,36 +147,27 @@ final class ProblemFinderTest {
     assertThat(problems().getFirst().getCause()).endsWith(", but other words.");
   }
 
-  @ParameterizedTest
-  @CsvSource({
-    "TASK_CODE_MEMORY_KILL, other words",
-    "TASK_CODE_UNSPECIFIED, 'task: non-zero exit (137), out of memory'",
-    "TASK_CODE_UNSPECIFIED, the kernel killed a process of the task: out of memory"
-  })
-  void aCrashLoopFollowsFromItsMemoryKills(TaskCode code, String error) {
+  @Test
+  void aCrashLoopFollowsFromItsMemoryKills() {
+    var code = TaskCode.TASK_CODE_MEMORY_KILL;
     world.create(replicated("erp", 1)).work();
     for (var crashes = 0; crashes < 3; crashes++) {
       world.passWorking(Duration.ofSeconds(6));
-      world.report(world.slot("erp", 1), TaskState.TASK_STATE_FAILED, code, error).settle();
+      world.report(world.slot("erp", 1), TaskState.TASK_STATE_FAILED, code, "killed").settle();
     }
 
     assertThat(ids())
         .containsExactly("memory-kills/erp", "replicas-failing/erp < memory-kills/erp");
   }
 
-  @ParameterizedTest
-  @CsvSource({
-    "UPDATE_CODE_AUTOMATIC_ROLLBACK, other words",
-    "UPDATE_CODE_UNSPECIFIED, rollback completed: update rolled back due to failure"
-  })
-  void anUpdateThatWasRolledBackHasFailed(UpdateCode code, String message) {
+  @Test
+  void anUpdateThatWasRolledBackHasFailed() {
     var service = world.create(replicated("erp", 1)).work().service("erp").toBuilder();
     service
         .getUpdateStatusBuilder()
         .setState(UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED)
         .setStartedAt(Times.timestamp(world.now()))
-        .setMessageCode(code)
-        .setMessage(message);
+        .setMessageCode(UpdateCode.UPDATE_CODE_AUTOMATIC_ROLLBACK);
     world.change(ChangeSets.update(service.build()));
 
     assertThat(ids()).containsExactly("update-failed/erp");

@@ -8,20 +8,15 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
-import dev.skein.state.ChangeSets;
-import dev.skein.state.ClusterState;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /// How the list lasts through time and through changes of the leader.
@@ -38,13 +33,6 @@ final class ProblemTrackerTest {
         List::of,
         world::now,
         () -> world.now().toEpochMilli() * 1_000_000);
-  }
-
-  @BeforeEach
-  void raiseTheLevel() {
-    world.change(
-        ChangeSets.update(
-            world.state().cluster().toBuilder().setFeatureLevel(FeatureLevels.PROGRAM).build()));
   }
 
   private void pass(int seconds) throws Exception {
@@ -124,17 +112,6 @@ final class ProblemTrackerTest {
     assertThat(ProblemFinder.withoutQuorum(world.state(), "a", world.now(), world.now()))
         .map(Problem::getId)
         .containsExactly("quorum-lost/quorum", "node-down/a");
-  }
-
-  @Test
-  void nothingIsStoredWhileAManagerIsTooOld() {
-    var cluster =
-        world.state().cluster().toBuilder().setFeatureLevel(Feature.FEATURE_MACHINES_VALUE);
-    var old =
-        ClusterState.empty()
-            .apply(1, List.of(ChangeSets.of(world.now(), ChangeSets.create(cluster.build()))))
-            .state();
-    assertThat(ProblemRecords.change(old, many(1), world.now())).isNull();
   }
 
   @Test

@@ -14,14 +14,12 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.route.RouteText;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.EditSecretRequest;
 import dev.skein.proto.v1.EditServiceRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.Stack;
@@ -304,17 +302,5 @@ final class EditAdmissionTest extends StackWorld {
     assertThatThrownBy(() -> editKey("second", 0)).hasMessageContaining("rights that you lack");
     edit(mode("web", "fast"));
     finish();
-  }
-
-  @Test
-  void olderManagersGetNoFieldThatTheyLack() throws Rejection {
-    var cluster = requireNonNull(world.state().cluster()).toBuilder();
-    world.change(
-        ChangeSets.update(cluster.setFeatureLevel(Feature.FEATURE_PROJECTS_VALUE - 1).build()));
-    entry("web");
-    deployed();
-    edit(mode("web", "fast"));
-    finish();
-    assertThat(FeatureLevels.beyond(Feature.FEATURE_PROJECTS_VALUE - 1, stack())).isNull();
   }
 }

@@ -17,7 +17,6 @@ import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Config;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
@@ -130,16 +129,13 @@ class ExpiringStacksTest extends StackWorld {
   }
 
   @Test
-  void anExpiryHasLimitsAndNeedsNewManagers() throws Rejection {
+  void anExpiryHasLimits() throws Rejection {
     for (var lifetime : List.of(Duration.ZERO, ofSeconds(-1), ofDays(365).plusSeconds(1))) {
       expireAfter(lifetime);
       assertThatThrownBy(this::dryRun).hasMessageContaining("at most 365d");
     }
     expireAfter(ofDays(365));
     assertThat(dryRun().answer().hasExpiresAt()).isTrue();
-    var older = world.state().cluster().toBuilder().setFeatureLevel(Feature.FEATURE_MACHINES_VALUE);
-    world.change(ChangeSets.update(Kinds.CLUSTER, older.build()));
-    assertThatThrownBy(this::dryRun).hasMessageContaining("not all managers know");
   }
 
   @Test

@@ -8,7 +8,6 @@ import static dev.skein.proto.v1.TaskState.TASK_STATE_FAILED;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.StackServiceStatus;
 import dev.skein.proto.v1.TaskState;
@@ -130,20 +129,6 @@ class FailedDeploymentTest extends StackWorld {
     exit("api", 3);
     assertThat(status(2).getRollbackRevision()).isEqualTo(3);
     assertThat(status(2).getMessage()).endsWith("; still starting: web");
-  }
-
-  @Test
-  void besideAnOlderManagerNothingNewIsStored() throws Exception {
-    var cluster = Objects.requireNonNull(world.state().cluster()).toBuilder();
-    world.change(
-        ChangeSets.update(cluster.setFeatureLevel(Feature.FEATURE_ORCHESTRATION_VALUE).build()));
-    withoutRestarts("api", "web");
-    deploy();
-    world.work();
-    var task = exit("api", 3);
-    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_FAILED);
-    assertThat(status().getFailedTaskId()).isEqualTo(task);
-    assertThat(status().getServicesList()).allMatch(each -> each.getFailedTaskId().isEmpty());
   }
 
   @Test

@@ -80,19 +80,6 @@ class ImageOwnersTest extends OwnersWorld {
   }
 
   @Test
-  void anExistingImageGetsItsOwnerOnce() throws Exception {
-    world.featureLevel(8);
-    assign("shop");
-    var image = push(ADMIN, 'a', "shop-prod-web");
-    upgrade();
-    world.work();
-    assign("shop-prod");
-
-    denied(() -> run(PROD, "shop-prod", image));
-    run(SHOP, "shop", image);
-  }
-
-  @Test
   void aPreviewsRecordGoesWithItsImage() throws Exception {
     assign("pr-*");
     var previews = deployer("pr-*");

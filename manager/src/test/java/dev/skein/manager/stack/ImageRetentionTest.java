@@ -12,7 +12,6 @@ import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ClusterSpec;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HolderState;
 import dev.skein.proto.v1.HoldingReport;
 import dev.skein.proto.v1.Image;
@@ -167,9 +166,7 @@ class ImageRetentionTest extends OwnersWorld {
 
   @Test
   void tagsThatExistedBeforeOrThatAUserPushedStay() throws Exception {
-    world.featureLevel(Feature.FEATURE_HOUSEKEEPING_VALUE - 1);
-    build(1, "shop-web:before");
-    upgrade();
+    commit(ADMIN, false, 1, "shop-web:before");
     commit(ADMIN, false, 2, "shop-web:pushed");
     build(3, "shop-web:promoted");
     commit(ADMIN, false, 3, "shop-web:promoted");
@@ -249,14 +246,13 @@ class ImageRetentionTest extends OwnersWorld {
   }
 
   @Test
-  void dockersClientKeepsTheSettingAndOlderManagersRefuseIt() throws Exception {
+  void dockersClientKeepsTheSetting() throws Exception {
     retain(3);
     update(ClusterSpec.newBuilder(), true);
     assertThat(ImageRetention.count(world.state())).isEqualTo(3);
+
     retain(0);
-    world.featureLevel(Feature.FEATURE_HOUSEKEEPING_VALUE - 1);
-    retain(0);
-    assertThatThrownBy(() -> retain(1)).isInstanceOf(Rejection.class);
+    assertThat(ImageRetention.count(world.state())).isZero();
   }
 
   @Test

@@ -15,7 +15,6 @@ import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.volume.plan.MoveTargets;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.proto.v1.CreateObjectRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.NetworkSpec;
@@ -122,14 +121,6 @@ final class LanNetworkTest extends StackWorld {
     assertThatThrownBy(() -> lan("other", PARENT + " " + text))
         .isInstanceOf(Rejection.class)
         .hasMessageContaining(reason);
-  }
-
-  @Test
-  void aClusterWithAnOlderManagerGetsNoLanNetwork() {
-    var cluster = requireNonNull(world.state().cluster()).toBuilder();
-    world.change(
-        ChangeSets.update(cluster.setFeatureLevel(Feature.FEATURE_MACHINES_VALUE).build()));
-    assertThatThrownBy(() -> lan("lan", PARENT)).hasMessageContaining("not all managers know");
   }
 
   @Test

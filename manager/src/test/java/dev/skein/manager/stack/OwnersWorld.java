@@ -7,8 +7,6 @@ import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Ownership;
@@ -79,14 +77,6 @@ abstract class OwnersWorld extends StackWorld {
     commit(admission().remove(world.state(), stack, false));
     world.passWorking(Duration.ofMinutes(1));
     assertThat(new Tenant(ADMIN, world.state()).knownStacks()).doesNotContain(stack);
-  }
-
-  /// Raises the feature level from 8, as the leader does after an upgrade.
-  void upgrade() {
-    var cluster = world.state().clusterOrEmpty();
-    world.change(
-        ChangeSets.update(
-            KeptDefaults.raised(cluster, FeatureLevels.PROGRAM, world.now()).build()));
   }
 
   List<String> records() {

@@ -2,15 +2,10 @@ package dev.skein.manager.stack;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.plan.loop.ControlCore;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.network.NetworkFeed;
 import dev.skein.manager.session.network.NetworkMembers;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.CreateObjectRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NetworkDelta;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
@@ -209,62 +204,5 @@ class PrivateNamesTest extends DeployerWorld {
     update(WEB, ServiceSpec.Builder::clearAliases);
     update(WEB, spec -> spec.addAliases(NAME));
     assertThat(privateNames()).isEmpty();
-  }
-
-  private Change level(int level) {
-    return ChangeSets.update(
-        Kinds.CLUSTER, world.state().clusterOrEmpty().toBuilder().setFeatureLevel(level).build());
-  }
-
-  @Test
-  void anUpgradeRecordsExistingNamesAndReplacesNoTask() throws Rejection {
-    world.change(level(Feature.FEATURE_MEANINGS_VALUE));
-    isAdmin = true;
-    spec(WEB).addAliases("admin.test");
-    deployed();
-    isAdmin = false;
-    spec(WEB).addAllAliases(List.of(NAME, "db", "my_db"));
-    deployed();
-    isAdmin = true;
-    create(joined("blog_web", "shop_default").addAliases("blog.test"));
-    var network = CreateObjectRequest.newBuilder();
-    network.getObjectBuilder().getNetworkBuilder().getSpecBuilder().setName("backend");
-    ask(ADMIN, new Mutation.CreateObject(network.build(), ids.next()));
-    create(joined("shop_api", "backend").addAliases("api.test"));
-    var before = service(WEB);
-    var task = task(WEB);
-    assertThat(before.hasDeployerNames()).isFalse();
-
-    world.change(level(Feature.FEATURE_OWNERS_VALUE));
-    world.passWorking(Duration.ofSeconds(10));
-    assertThat(privateNames()).containsExactly(NAME);
-    assertThat(service("shop_api").getDeployerNames().getNamesList()).isEmpty();
-    assertThat(service(WEB).getSpecIndex()).isEqualTo(before.getSpecIndex());
-    assertThat(task(WEB)).isEqualTo(task);
-
-    spec(WEB).clearAliases();
-    deployed();
-    rollBack(2);
-    finish();
-    assertThat(privateNames()).as("from a revision without a record").containsExactly(NAME);
-  }
-
-  @Test
-  void theNextLeaderCompletesAMigrationOfSeveralChangeSets() {
-    var state = world.state();
-    for (var i = 0; i < 30; i++) {
-      var spec = named("shop_s" + i).addAliases(NAME).putLabels("large", "x".repeat(50_000));
-      var service = Service.newBuilder().setId("s" + i).setSpec(spec).setSpecVersion(1).build();
-      var set = ChangeSets.of(world.now(), List.of(ChangeSets.create(service)));
-      state = state.apply(state.index() + 1, List.of(set)).state();
-    }
-    // Each leader commits only its first change set.
-    for (var left = 3; left > 0; left--) {
-      var sets = new ControlCore(List.of(new NameAuthorPlanner()), state).plan(world.now());
-      assertThat(sets).hasSize(left);
-      state = state.apply(state.index() + 1, sets.subList(0, 1)).state();
-    }
-    assertThat(state.services().values())
-        .allMatch(it -> it.getDeployerNames().getNamesList().contains(NAME));
   }
 }

@@ -201,15 +201,6 @@ class RouteDeploymentTest extends StackWorld {
   }
 
   @Test
-  void anOlderNodeIsNotAwaited() throws Exception {
-    describeNodes(node -> node.setFeatureLevel(6));
-    start();
-    world.pass(ofSeconds(5));
-    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
-    assertThat(problems()).isEmpty();
-  }
-
-  @Test
   void aProxyIsAwaitedWhileItStartsAndIsThenTheCause() throws Exception {
     start();
     probed(result(ROUTE_PROBE_RESULT_ANSWERS));

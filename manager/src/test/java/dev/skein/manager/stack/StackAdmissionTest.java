@@ -4,7 +4,6 @@ import static dev.skein.proto.v1.DependencyCondition.DEPENDENCY_CONDITION_COMPLE
 import static dev.skein.proto.v1.DependencyCondition.DEPENDENCY_CONDITION_HEALTHY;
 import static dev.skein.proto.v1.DependencyCondition.DEPENDENCY_CONDITION_STARTED;
 import static java.time.Duration.ofSeconds;
-import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -58,14 +57,6 @@ class StackAdmissionTest extends StackWorld {
             "service bad name: ",
             "service odd: unknown runtime 'plugin'",
             "config empty: config data must be larger than 0");
-  }
-
-  @Test
-  void aClusterWithOlderManagersRefuses() {
-    var cluster = requireNonNull(world.state().cluster());
-    world.change(ChangeSets.update(cluster.toBuilder().setFeatureLevel(5).build()));
-    entry("web");
-    assertThatThrownBy(this::dryRun).hasMessageContaining("not all managers know `stack` yet");
   }
 
   @Test

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.image.state.ImageReferences;
 import dev.skein.proto.v1.Image;
-import dev.skein.proto.v1.Task;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import dev.skein.state.StoredImages;
@@ -34,21 +33,6 @@ class StoredImagesOfStacksTest extends StackWorld {
     commit(admission().remove(world.state(), "shop", false));
     world.passWorking(ofSeconds(20)).pass(StoredImages.GRACE);
     assertThat(world.state().objects(Kinds.IMAGE).isEmpty()).isTrue();
-  }
-
-  @Test
-  void anImageOfTheClusterGoesToNoOlderNode() throws Exception {
-    world.node(
-        "b", node -> node.setDescription(node.getDescription().toBuilder().setFeatureLevel(5)));
-    container("web").setImage("web@" + store("1"));
-    container("public").setImage("nginx");
-    for (var name : List.of("web", "public")) {
-      spec(name).getTaskTemplateBuilder().setRuntime("container");
-      spec(name).getModeBuilder().getReplicatedBuilder().setReplicas(2);
-    }
-    deployed();
-    assertThat(world.tasks(service("web").getId())).map(Task::getNodeId).containsExactly("a", "a");
-    assertThat(world.tasks(service("public").getId())).map(Task::getNodeId).contains("b");
   }
 
   /// Records an image without a tag for services of containers, and returns its digest.

@@ -3,7 +3,6 @@ package dev.skein.manager.stack;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.manager.access.owner.OwnerRecords;
 import dev.skein.manager.access.plan.OwnerSweeper;
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.plan.DirtyKeys;
@@ -25,7 +24,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /// Whose volumes are whose when the names of stacks overlap.
@@ -179,37 +177,6 @@ class VolumeOwnersTest extends OwnersWorld {
     world.work();
     denied(() -> copy(SHOP, DATA));
     mount(SHOP_X, DATA);
-  }
-
-  @Test
-  void belowLevel9ThePrefixDecides() throws Exception {
-    world.featureLevel(8);
-    run(ADMIN, "shop_x", "nginx", DATA);
-    removeStack("shop_x");
-
-    mount(SHOP, DATA);
-    assertThat(records()).isEmpty();
-  }
-
-  @Test
-  void existingVolumesGetTheirOwnersOnceDespiteALeaderChange() throws Exception {
-    world.featureLevel(8);
-    mount(SHOP, "shop_db_slot{{.Task.Slot}}");
-    assign("shop_db");
-    list("a", IntStream.range(0, 1_500).mapToObj(i -> "shop_x_" + i).toArray(String[]::new));
-    list("b", "shop_db_slot7", "shop_db_data", "nobodys");
-    upgrade();
-    OwnerRecords.due(world.state(), 10).forEach(world::change);
-    world.changeLeader().work();
-    assertThat(world.state().clusterOrEmpty().getOwnersPending()).isFalse();
-
-    assign("shop_x");
-    world.work();
-    denied(() -> copy(SHOP_X, "shop_x_999"));
-    copy(SHOP, "shop_x_999");
-    mount(SHOP, "shop_db_slot{{.Task.Slot}}");
-    copy(deployer("shop_db"), "shop_db_data");
-    assertThat(records()).doesNotContain("volume/nobodys");
   }
 
   @Test

@@ -46,8 +46,7 @@ public final class LogPositions {
     offsets.remove(taskId);
   }
 
-  /// False if lines would be repeated: a node of an earlier release has sent some, or too many
-  /// tasks.
+  /// False if lines would be repeated: some had no position, or there are too many tasks.
   public synchronized boolean isComplete() {
     return complete;
   }

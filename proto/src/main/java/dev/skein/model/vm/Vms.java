@@ -158,7 +158,7 @@ public final class Vms {
     return kept.map(MountSpec::getSource).findFirst().orElse("");
   }
 
-  /// Whether it is a system container with a kept root, which programs below level 7 refuse.
+  /// Whether it is a system container with a kept root.
   public static boolean keepsRoot(ContainerSpec spec) {
     return spec.getSystem() && !keptVolume(spec).isEmpty();
   }

@@ -2,11 +2,9 @@ package dev.skein.manager.access.owner;
 
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.task.TaskImages;
 import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Ownership;
 import dev.skein.proto.v1.Principal;
@@ -55,10 +53,6 @@ public final class OwnerRecords {
     this.isMigration = state.clusterOrEmpty().getOwnersPending();
   }
 
-  public static boolean areKept(ClusterState state) {
-    return FeatureLevels.level(state.cluster()) >= Feature.FEATURE_OWNERS_VALUE;
-  }
-
   /// Returns the first of the changes that the state needs. They remove no record of a volume.
   public static List<Change> due(ClusterState state, int limit) {
     var records = new OwnerRecords(state, List.of());
@@ -85,7 +79,7 @@ public final class OwnerRecords {
             .forEach(name -> volumes.add(name.start()));
       }
     }
-    if (!areKept(before) || (volumes.isEmpty() && images.isEmpty())) {
+    if (volumes.isEmpty() && images.isEmpty()) {
       return admitted;
     }
     var set = ChangeSets.of(Instant.EPOCH, admitted.changes());

@@ -11,29 +11,18 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /// Records the owners that admission does not: of the objects that deployments, placeholders and
-/// nodes introduce, and of those that are older than feature level 9.
+/// nodes introduce.
 ///
-/// It runs first in a round. It then sees only a committed feature level, and a volume's record
-/// precedes the tasks that create the volume.
+/// It runs first in a round, so that a volume's record precedes the tasks that create the volume.
 public final class OwnerPlanner implements Planner {
   /// Each change stands alone, and causes another round.
   private static final int CHANGES_PER_ROUND = 1_000;
 
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
-    var plan = Plan.builder();
-    if (!OwnerRecords.areKept(state) || !(dirty.owners() || expandsName(state, dirty))) {
-      return plan.build();
-    }
-    var changes = OwnerRecords.due(state, CHANGES_PER_ROUND);
-    if (!changes.isEmpty()) {
-      return new Plan(changes, List.of());
-    }
-    var cluster = state.clusterOrEmpty();
-    if (cluster.getOwnersPending()) {
-      plan.update(cluster.toBuilder().clearOwnersPending().build());
-    }
-    return plan.build();
+    return dirty.owners() || expandsName(state, dirty)
+        ? new Plan(OwnerRecords.due(state, CHANGES_PER_ROUND), List.of())
+        : Plan.builder().build();
   }
 
   /// Whether a task has just got its node, and with that the full name of a volume.

@@ -138,7 +138,7 @@ public final class MovableTasks {
             ? TaskState.TASK_STATE_READY
             : TaskState.TASK_STATE_RUNNING;
     var successor = tasks.create(service, Slot.of(task), task.getSpecVersion(), desired, now);
-    return SlotData.passOn(state, service, task, TaskFactory.withRestartsOf(task, successor))
+    return SlotData.passOn(service, task, TaskFactory.withRestartsOf(task, successor))
         .setNodeId(toNodeId)
         .setMovedFrom(task.getId())
         .setFailedMoves(FailedMoves.before(state, service.getId(), toNodeId, now));

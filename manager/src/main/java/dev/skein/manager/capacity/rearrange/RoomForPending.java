@@ -59,10 +59,6 @@ final class RoomForPending {
   /// Returns at most `max` moves.
   List<Move> plan(int max) {
     var moves = new ArrayList<Move>();
-    // Older managers can't store why a move is made, and would skip it for the sake of the spread.
-    if (!HeldCapacity.isStored(state)) {
-      return moves;
-    }
     for (var task : state.tasks().values()) {
       if (tries < TRIES_MAX && isPending(task)) {
         moves.addAll(makeRoom(task, max - moves.size()));

@@ -134,7 +134,7 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
             Replicas.traits(state, service, task).mustStopFirst()
                 ? TaskState.TASK_STATE_READY
                 : task.getDesiredState();
-        var successor = tasks.successor(state, service, task, Slot.of(task), desired, now);
+        var successor = tasks.successor(service, task, Slot.of(task), desired, now);
         if (task.hasStartAfter()) {
           successor.setStartAfter(task.getStartAfter());
         }

@@ -116,7 +116,7 @@ public final class UsageCollector implements AutoCloseable {
           again = copies.take(answer) && pause(COPY_PAUSE);
         }
       } catch (StatusException | IllegalStateException e) {
-        // The other manager is down or runs an older release, or this manager is closing.
+        // The other manager is down, or this manager is closing.
         LOG.debug("no history of usage from {}: {}", address, e.getMessage());
       }
     }

@@ -20,6 +20,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.ImageTags;
 import dev.skein.state.Kinds;
 import dev.skein.state.Owners;
+import dev.skein.state.StateLimits;
 import dev.skein.state.StoredImages;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -78,7 +79,7 @@ public final class ImageAdmission {
     private Image.Builder tagged(ClusterState state, Image image, Set<String> tags) {
       var deployed = new LinkedHashSet<String>();
       var push = 1L;
-      if (asked.getForDeployment() && ImageLimits.areRaised(state)) {
+      if (asked.getForDeployment()) {
         deployed.addAll(tags);
         for (var other : state.objects(Kinds.IMAGE).values()) {
           other.getTagsList().forEach(deployed::remove);
@@ -101,7 +102,7 @@ public final class ImageAdmission {
 
     private static void requireRoom(ClusterState state, @Nullable Image before, Image image)
         throws Rejection {
-      var limit = ImageLimits.tags(state, image);
+      var limit = ImageLimits.tags(image);
       var count = ImageTags.count(image);
       if (count > limit && (before == null || count > ImageTags.count(before))) {
         throw Rejection.exhausted(
@@ -114,10 +115,10 @@ public final class ImageAdmission {
       if (asked.getBlobsCount() == 0) {
         throw Rejection.notFound("No such image: %s", asked.getId());
       }
-      if (state.objects(Kinds.IMAGE).size() >= ImageLimits.images(state)) {
+      if (state.objects(Kinds.IMAGE).size() >= StateLimits.IMAGES) {
         throw Rejection.exhausted(
             "the cluster has its limit of %d images: %s",
-            ImageLimits.images(state), ImageLimits.fewerImages(state));
+            StateLimits.IMAGES, ImageLimits.fewerImages(state));
       }
       return asked.toBuilder()
           .clearTags()

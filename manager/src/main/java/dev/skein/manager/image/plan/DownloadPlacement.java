@@ -77,7 +77,7 @@ record DownloadPlacement(
     }
     var requirements = NodeRequirements.of(service);
     state.nodes().values().stream()
-        .filter(RegistryCopies::canHold)
+        .filter(StoredImages::canHold)
         .filter(node -> RegistryCopies.architecture(node).equals(copy.getArchitecture()))
         .filter(node -> pulled.contains(node.getId()) || requirements.refusalOf(node) == null)
         .min(

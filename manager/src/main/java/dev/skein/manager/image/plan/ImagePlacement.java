@@ -32,7 +32,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -57,7 +56,6 @@ final class ImagePlacement {
 
   private final ClusterState state;
   private final Collection<Image> images;
-  private final Predicate<Node> canHold;
   private final Instant now;
   private final Consumer<Instant> wake;
 
@@ -65,17 +63,14 @@ final class ImagePlacement {
   private final Map<String, Set<Blob>> held = new HashMap<>();
 
   /// @param images all that are placed by these rules
-  /// @param canHold whether a node can be asked for a copy now
   /// @param wake gets the times at which a choice may change
   ImagePlacement(
       ClusterState state,
       Collection<Image> images,
-      Predicate<Node> canHold,
       Instant now,
       Consumer<Instant> wake) {
     this.state = state;
     this.images = images;
-    this.canHold = canHold;
     this.now = now;
     this.wake = wake;
   }
@@ -97,7 +92,7 @@ final class ImagePlacement {
       holders.values().removeIf(holder -> holder.getState() != HOLDER_STATE_COMPLETE);
       // A node that has just come back may yet find that it has lost the blobs.
       sources.stream()
-          .filter(canHold)
+          .filter(StoredImages::canHold)
           .sorted(Comparator.comparing(node -> node.getStatus().getSince(), Times::compare))
           .skip(COPIES)
           .forEach(node -> holders.remove(node.getId()));
@@ -156,7 +151,7 @@ final class ImagePlacement {
   private @Nullable Node choose(Image image, Map<String, ImageHolder> holders) {
     var none = ImageHolder.getDefaultInstance();
     return state.nodes().values().stream()
-        .filter(canHold)
+        .filter(StoredImages::canHold)
         .filter(node ->
             holders.containsKey(node.getId())
                 ? mayTryAgain(holders.get(node.getId()))

@@ -41,7 +41,7 @@ public final class ImagePlanner implements Planner {
     var wakes = new TreeSet<Instant>();
     if (!images.isEmpty() && (dirty.images() || deploysAwaitedPush(state, dirty))) {
       var users = new ImageReferences(state);
-      var copies = new ImagePlacement(state, images, StoredImages::canHold, now, wakes::add);
+      var copies = new ImagePlacement(state, images, now, wakes::add);
       var retention = new ImageRetention(state);
       var keep = ImageRetention.count(state);
       var expired = keep == 0 ? Map.<String, List<String>>of() : retention.expired(keep);

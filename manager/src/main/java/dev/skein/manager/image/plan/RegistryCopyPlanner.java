@@ -40,7 +40,7 @@ public final class RegistryCopyPlanner implements Planner {
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var wakes = new TreeSet<Instant>();
     var changes = new ArrayList<Change>();
-    if (dirty.images() && RegistryCopies.areSupported(state)) {
+    if (dirty.images()) {
       changes.addAll(changes(state, now, wakes));
     } else if (mayNeedChanges(state, dirty)) {
       wakes.add(now.plus(ImagePlanner.GATHER));
@@ -52,7 +52,7 @@ public final class RegistryCopyPlanner implements Planner {
 
   private static boolean mayNeedChanges(ClusterState state, DirtyKeys dirty) {
     var concernsAll = dirty.cluster() || !dirty.nodes().isEmpty();
-    if ((!concernsAll && dirty.services().isEmpty()) || !RegistryCopies.areSupported(state)) {
+    if (!concernsAll && dirty.services().isEmpty()) {
       return false;
     }
     var services =
@@ -69,7 +69,7 @@ public final class RegistryCopyPlanner implements Planner {
     var copies = RegistryCopies.all(state);
     var inUse = inUse(state);
     var images = copies.stream().map(RegistryCopy::getImage).toList();
-    var placement = new ImagePlacement(state, images, RegistryCopies::canHold, now, wakes::add);
+    var placement = new ImagePlacement(state, images, now, wakes::add);
     var downloads = new DownloadPlacement(state, placement, now, wakes::add);
     var changes = new ArrayList<Change>();
     for (var copy : copies) {

@@ -15,6 +15,7 @@ import dev.skein.proto.v1.Problem;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ImageTags;
 import dev.skein.state.Kinds;
+import dev.skein.state.StateLimits;
 import dev.skein.state.StoredImages;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -34,18 +35,18 @@ public final class ImageGrowthProblems {
   public static List<Problem> of(Observation seen) {
     var state = seen.state();
     var images = state.objects(Kinds.IMAGE);
-    if (images.isEmpty() || !ImageLimits.areRaised(state)) {
+    if (images.isEmpty()) {
       return List.of();
     }
     var problems = new ArrayList<Problem>();
-    if (2 * images.size() >= ImageLimits.images(state)) {
+    if (2 * images.size() >= StateLimits.IMAGES) {
       var cause =
           "The cluster has %d images, and deployments that build one will fail at %d."
-              .formatted(images.size(), ImageLimits.images(state));
+              .formatted(images.size(), StateLimits.IMAGES);
       problems.add(problem("cluster", "cluster", cause, ImageLimits.fewerImages(state)));
     }
     for (var image : images.values()) {
-      var limit = ImageLimits.tags(state, image);
+      var limit = ImageLimits.tags(image);
       if (2 * ImageTags.count(image) >= limit) {
         var cause =
             "The image %s has %d tags, and deployments that add one will fail at about %d."

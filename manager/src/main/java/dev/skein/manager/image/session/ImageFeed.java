@@ -3,9 +3,7 @@ package dev.skein.manager.image.session;
 import dev.skein.manager.image.state.RegistryCopies;
 import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.session.feed.NodeFeed;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HolderState;
 import dev.skein.proto.v1.HoldingsChanged;
 import dev.skein.proto.v1.Image;
@@ -27,12 +25,11 @@ public final class ImageFeed implements NodeFeed {
     this.output = output;
   }
 
-  /// Notifies a node that holds images. An older release would not know the message.
+  /// Notifies a node that holds images.
   @Override
   public void assigned(String nodeId, int featureLevel, ClusterState state) {
-    if (featureLevel >= Feature.FEATURE_MACHINES_VALUE
-        && (StoredImages.holdings(state, nodeId).findAny().isPresent()
-            || RegistryCopies.holdings(state, nodeId).findAny().isPresent())) {
+    if (StoredImages.holdings(state, nodeId).findAny().isPresent()
+        || RegistryCopies.holdings(state, nodeId).findAny().isPresent()) {
       nudge(nodeId);
     }
   }
@@ -52,8 +49,7 @@ public final class ImageFeed implements NodeFeed {
       }
     }
     for (var nodeId : nodeIds) {
-      var node = commit.after().node(nodeId);
-      if (node != null && FeatureLevels.level(node) >= Feature.FEATURE_MACHINES_VALUE) {
+      if (commit.after().node(nodeId) != null) {
         nudge(nodeId);
       }
     }

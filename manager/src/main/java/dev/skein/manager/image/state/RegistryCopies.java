@@ -3,12 +3,10 @@ package dev.skein.manager.image.state;
 import static dev.skein.proto.v1.HolderState.HOLDER_STATE_COMPLETE;
 import static dev.skein.proto.v1.HolderState.HOLDER_STATE_COPYING;
 
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.task.TaskImages;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Blob;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Holding;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RegistryAuth;
@@ -35,17 +33,6 @@ public final class RegistryCopies {
 
   public static Collection<RegistryCopy> all(ClusterState state) {
     return state.objects(Kinds.REGISTRY_COPY).values();
-  }
-
-  /// Whether all managers know these records.
-  public static boolean areSupported(ClusterState state) {
-    return FeatureLevels.level(state.cluster()) >= Feature.FEATURE_HOUSEKEEPING_VALUE;
-  }
-
-  /// Whether a node can be asked for a copy now.
-  public static boolean canHold(Node node) {
-    return StoredImages.canHold(node)
-        && FeatureLevels.level(node) >= Feature.FEATURE_HOUSEKEEPING_VALUE;
   }
 
   public static String id(String serviceId, String architecture, ImageName name) {

@@ -9,13 +9,11 @@ import dev.skein.manager.service.state.SlotIdentities;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.Networks;
 import dev.skein.model.replica.ReplicaTraits;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SlotIdentity;
 import dev.skein.proto.v1.Task;
@@ -40,14 +38,11 @@ public final class SlotIdentityPlanner implements Planner {
   /// Maximum identities of a service.
   private static final int IDENTITIES_MAX = VolumeLocator.SLOT_MAX;
 
-  private boolean wasStored;
-
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
-    var isStored = FeatureLevels.level(state.cluster()) >= Feature.FEATURE_WORKLOADS_VALUE;
     var allocator = new AddressAllocator(state, new HashMap<>());
-    for (var id : isStored ? toLookAt(state, dirty) : Set.<String>of()) {
+    for (var id : toLookAt(state, dirty)) {
       var service = state.service(id);
       if (service == null || service.getPendingDelete()) {
         continue;
@@ -62,15 +57,11 @@ public final class SlotIdentityPlanner implements Planner {
         handOver(state, service, allocator, plan);
       }
     }
-    wasStored = isStored;
     return plan.build();
   }
 
-  private Set<String> toLookAt(ClusterState state, DirtyKeys dirty) {
+  private static Set<String> toLookAt(ClusterState state, DirtyKeys dirty) {
     var ids = new LinkedHashSet<>(dirty.services());
-    if (!wasStored) {
-      state.services().keys().forEach(ids::add);
-    }
     dirty.slots().forEach(slot -> ids.add(slot.serviceId()));
     if (dirty.volumeJobs()) {
       state.objects(Kinds.VOLUME_JOB).values().stream()

@@ -5,9 +5,7 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.WatchedTime;
-import dev.skein.proto.v1.Feature;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
@@ -30,7 +28,7 @@ public final class WatchedTimePlanner implements Planner {
     }
     var plan = Plan.builder();
     var cluster = state.cluster();
-    if (cluster == null || FeatureLevels.level(cluster) < Feature.FEATURE_ORCHESTRATION_VALUE) {
+    if (cluster == null) {
       return plan.build();
     }
     var stored = Times.instant(cluster.getWatchedSince());

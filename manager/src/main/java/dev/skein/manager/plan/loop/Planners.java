@@ -31,7 +31,6 @@ import dev.skein.manager.service.update.RevisionPlanner;
 import dev.skein.manager.service.update.UpdatePlanner;
 import dev.skein.manager.singleton.lease.LeaseGrants;
 import dev.skein.manager.singleton.lease.SingletonLeasePlanner;
-import dev.skein.manager.stack.NameAuthorPlanner;
 import dev.skein.manager.stack.StackPlanner;
 import dev.skein.manager.stack.StopStartPlanner;
 import dev.skein.manager.tunnel.plan.TunnelPlanner;
@@ -65,9 +64,7 @@ public final class Planners {
         new VolumeClaimPlanner(
             (service, node) -> NodeRequirements.of(service).constraintsHold(node));
     return List.of(
-        // These come first, so that they see a new feature level only once that is committed.
         new OwnerPlanner(),
-        new NameAuthorPlanner(),
         new FeatureLevelPlanner(FeatureLevels.PROGRAM),
         // Before any planner of tasks, so that it acts only on what is committed.
         new SingletonLeasePlanner(grants),

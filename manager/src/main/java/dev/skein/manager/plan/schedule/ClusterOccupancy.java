@@ -88,7 +88,7 @@ final class ClusterOccupancy {
       for (var revision : service.getRevisionsList()) {
         requirements.computeIfPresent(
             new NodeReservations.Group(id, revision.getVersion()),
-            (group, earlier) -> NodeRequirements.of(revision(group, next), next));
+            (group, earlier) -> NodeRequirements.of(revision(group, next)));
       }
     }
     state = next;
@@ -419,7 +419,7 @@ final class ClusterOccupancy {
   }
 
   NodeRequirements requirementsOf(NodeReservations.Group group, ClusterState at) {
-    return requirements.computeIfAbsent(group, _ -> NodeRequirements.of(revision(group, at), at));
+    return requirements.computeIfAbsent(group, _ -> NodeRequirements.of(revision(group, at)));
   }
 
   /// The revision that applies to a group: the current one if it only changes the placement.

@@ -5,7 +5,6 @@ import dev.skein.manager.volume.state.UnclaimedVolumes;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.container.ContainerSettingRules;
-import dev.skein.model.image.ImageName;
 import dev.skein.model.network.Lans;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
@@ -13,11 +12,8 @@ import dev.skein.model.node.NodePorts;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.replica.Singletons;
 import dev.skein.model.service.Defaults;
-import dev.skein.model.task.TaskImages;
 import dev.skein.model.vm.CpuModels;
-import dev.skein.model.vm.Discs;
 import dev.skein.model.vm.Vms;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Node;
@@ -33,8 +29,6 @@ import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.VmSpec;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Kinds;
-import dev.skein.state.StoredImages;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -74,22 +68,6 @@ public record NodeRequirements(
       Map.of("amd64", "x86_64", "arm64", "aarch64");
 
   public static NodeRequirements of(SpecRevision revision) {
-    return of(revision, FeatureLevels.needs(revision));
-  }
-
-  /// For placing tasks. An older program would ask a registry for an image of the cluster.
-  static NodeRequirements of(SpecRevision revision, ClusterState state) {
-    var isStored =
-        !state.objects(Kinds.IMAGE).isEmpty()
-            && TaskImages.of(revision.getTask()).stream()
-                .filter(ImageName::isValid)
-                .anyMatch(name -> StoredImages.find(state, ImageName.parse(name)) != null);
-    return of(
-        revision,
-        Math.max(FeatureLevels.needs(revision), isStored ? Feature.FEATURE_MACHINES_VALUE : 0));
-  }
-
-  private static NodeRequirements of(SpecRevision revision, int featureLevel) {
     var task = revision.getTask();
     var placement = task.getPlacement();
     return new NodeRequirements(
@@ -110,11 +88,7 @@ public record NodeRequirements(
             .toList(),
         placement.getMaxReplicas(),
         placement,
-        Math.max(
-            featureLevel,
-            Vms.keepsRoot(task.getContainerSpec()) || !Discs.of(task).isEmpty()
-                ? Feature.FEATURE_PROJECTS_VALUE
-                : 0),
+        FeatureLevels.needs(revision),
         task);
   }
 

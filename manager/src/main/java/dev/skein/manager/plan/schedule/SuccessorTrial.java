@@ -201,7 +201,7 @@ public final class SuccessorTrial {
       return null;
     }
     var last = successor.gone().getLast();
-    var next = SlotData.passOn(state, successor.service(), last, successor.task().toBuilder());
+    var next = SlotData.passOn(successor.service(), last, successor.task().toBuilder());
     var node = state.node(next.getDataNodeId());
     if (node == null
         || NodeStates.isDown(node)

@@ -3,7 +3,6 @@ package dev.skein.manager.problem.state;
 import dev.skein.common.time.Times;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemRecord;
 import dev.skein.state.ChangeSets;
@@ -82,9 +81,6 @@ public final class ProblemRecords {
   /// condition alone causes no write.
   public static @Nullable Change change(ClusterState state, List<Problem> problems, Instant now) {
     var level = FeatureLevels.level(state.cluster());
-    if (level < Feature.FEATURE_PROJECTS_VALUE) {
-      return null;
-    }
     var lasting = new ArrayList<Problem>();
     var bytes = 0;
     // A cause may be younger than a problem that follows from it.

@@ -28,7 +28,7 @@ public final class ContainerRules {
   private ContainerRules() {}
 
   /// Returns the spec without the empty settings that Docker's clients send. These would replace
-  /// tasks for nothing, and keep the tasks off older nodes.
+  /// tasks for nothing.
   public static ServiceSpec withoutEmptySettings(ServiceSpec spec) {
     var tidy = spec.toBuilder();
     var task = tidy.getTaskTemplateBuilder();

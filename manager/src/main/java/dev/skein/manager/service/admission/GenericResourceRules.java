@@ -1,17 +1,11 @@
 package dev.skein.manager.service.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
-import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.mutation.SpecLimits;
-import dev.skein.manager.plan.cluster.FeatureLevelPlanner;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Resources;
-import dev.skein.proto.v1.ServiceSpec;
-import dev.skein.state.ClusterState;
 import java.util.HashSet;
 import java.util.regex.Pattern;
 
@@ -53,18 +47,5 @@ public final class GenericResourceRules {
       throw invalid("generic resource %s needs a name of 1 to 255 characters without blanks", kind);
     }
     return kind + "=" + named.getValue();
-  }
-
-  /// An older leader would start the tasks without their named resources. The field itself is not
-  /// new, because nodes describe themselves with it.
-  public static void requireKnown(ClusterState state, ServiceSpec spec) throws Rejection {
-    var reserved = spec.getTaskTemplate().getResources().getReservations();
-    if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_MACHINES_VALUE
-        && reserved.getGenericResourcesList().stream()
-            .anyMatch(GenericResource::hasNamedResourceSpec)) {
-      throw precondition(
-          "not all managers can reserve a generic resource by its name yet: update skein on %s",
-          String.join(", ", FeatureLevelPlanner.below(Feature.FEATURE_MACHINES_VALUE, state)));
-    }
   }
 }

@@ -30,7 +30,6 @@ import dev.skein.manager.volume.admission.StandbyRules;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.network.Ports;
 import dev.skein.model.service.Defaults;
@@ -171,7 +170,7 @@ public final class ServiceAdmission {
     SingletonRules.checkDeclaration(state, service, spec);
     var changed =
         request.getRollback()
-            ? rolledBack(state, service, spec, now)
+            ? rolledBack(service, spec, now)
             : updated(state, service, spec, now);
     var restored =
         request.getRollback() ? NameAuthors.ofDeployers(state, service) : Set.<String>of();
@@ -423,17 +422,14 @@ public final class ServiceAdmission {
         .anyMatch(task -> !revisions.isUpToDate(task, state.node(task.getNodeId())));
   }
 
-  private static Service rolledBack(
-      ClusterState state, Service service, ServiceSpec spec, Instant now) {
+  private static Service rolledBack(Service service, ServiceSpec spec, Instant now) {
     var rolledBack = replaced(service, spec, now);
     rolledBack.clearPreviousSpec().clearPreviousSpecVersion();
     if (JobRuns.isJob(service)) {
       return rolledBack.clearUpdateStatus().build();
     }
     var status = rollbackStarted(ReleasedSentences.MANUAL_ROLLBACK, now);
-    if (MessageCodes.areStored(state.cluster())) {
-      status.setMessageCode(UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK);
-    }
+    status.setMessageCode(UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK);
     return rolledBack.setUpdateStatus(status).build();
   }
 

@@ -60,7 +60,7 @@ record ScalingMetrics(
         isComplete(state, fresh));
   }
 
-  /// An older node counts no requests, so all of its connections count.
+  /// Counts requests, and the connections that carry none.
   static double perSecond(ServiceTraffic traffic) {
     return traffic.getRequestsPerSecond()
         + Math.max(0, traffic.getConnectionsPerSecond() - traffic.getHttpConnectionsPerSecond());

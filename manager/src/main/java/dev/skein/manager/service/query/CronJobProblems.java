@@ -13,9 +13,7 @@ import dev.skein.manager.service.reconcile.CronJobPlanner;
 import dev.skein.manager.service.reconcile.RunTimeouts;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.task.TaskStates;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -38,9 +36,6 @@ public record CronJobProblems(ClusterState state, Service job, Instant now) {
   private static final Duration OVERRUN_MAX = Duration.ofHours(1);
 
   public static List<Problem> of(Observation seen) {
-    if (FeatureLevels.level(seen.state().cluster()) < Feature.FEATURE_HOUSEKEEPING_VALUE) {
-      return List.of();
-    }
     return seen.state().services().values().stream()
         .filter(CronJobPlanner::isOnSchedule)
         .flatMap(job -> new CronJobProblems(seen.state(), job, seen.now()).find().stream())

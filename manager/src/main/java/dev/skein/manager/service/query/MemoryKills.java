@@ -5,7 +5,6 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.service.state.ServiceStates;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
@@ -45,7 +44,7 @@ public final class MemoryKills {
       tasks.stream()
           .filter(task ->
               survivors.contains(task.getId())
-                  || (MessageCodes.of(task.getStatus()) == TaskCode.TASK_CODE_MEMORY_KILL
+                  || (task.getStatus().getErrCode() == TaskCode.TASK_CODE_MEMORY_KILL
                       && Times.instant(task.getUpdatedAt()).isAfter(from)))
           .filter(task -> SpecRevisions.isCurrent(service, task))
           .max(Comparator.comparing(Task::getUpdatedAt, Times::compare))

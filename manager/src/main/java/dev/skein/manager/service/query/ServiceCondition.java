@@ -20,7 +20,6 @@ import dev.skein.manager.singleton.state.LeaseHolders;
 import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
@@ -180,7 +179,7 @@ public final class ServiceCondition {
     if (silence != null) {
       return silence.isTotal() ? CONDITION_FAILING : CONDITION_DEGRADED;
     }
-    if (MessageCodes.of(task.getStatus()) == TaskCode.TASK_CODE_UNCHECKED) {
+    if (task.getStatus().getErrCode() == TaskCode.TASK_CODE_UNCHECKED) {
       return isRunning(task) ? CONDITION_DEGRADED : CONDITION_FAILING;
     }
     if (isRunning(task)) {

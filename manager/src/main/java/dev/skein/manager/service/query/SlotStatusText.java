@@ -11,7 +11,6 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.singleton.state.FencedTasks;
 import dev.skein.manager.singleton.state.LeaseHolders;
 import dev.skein.manager.volume.state.Replicas;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.model.network.Lans;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
@@ -127,7 +126,7 @@ record SlotStatusText(
       return "is unhealthy on node %s and is being stopped%s"
           .formatted(node(task), because(task.getStatus()));
     }
-    if (MessageCodes.of(task.getStatus()) == TaskCode.TASK_CODE_UNCHECKED) {
+    if (task.getStatus().getErrCode() == TaskCode.TASK_CODE_UNCHECKED) {
       return "runs on node %s, but %s".formatted(node(task), task.getStatus().getErr());
     }
     return "runs an earlier specification on node %s and is still to be replaced"

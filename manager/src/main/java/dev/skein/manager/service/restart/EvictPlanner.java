@@ -284,7 +284,7 @@ public final class EvictPlanner implements Planner {
       if (startFirst) {
         plan.create(
             tasks
-                .successor(state, service.service(), task, slot, TaskState.TASK_STATE_RUNNING, now)
+                .successor(service.service(), task, slot, TaskState.TASK_STATE_RUNNING, now)
                 .build());
         plan.wake(new DirtyKey.OfSlot(slot), deadline);
         return;
@@ -299,7 +299,7 @@ public final class EvictPlanner implements Planner {
           !overlaps && history.hasOneThatMayRun(state)
               ? TaskState.TASK_STATE_READY
               : TaskState.TASK_STATE_RUNNING;
-      plan.create(tasks.successor(state, service.service(), task, slot, desired, now).build());
+      plan.create(tasks.successor(service.service(), task, slot, desired, now).build());
     }
 
     private boolean isStartFirst(RequirementsCache service) {

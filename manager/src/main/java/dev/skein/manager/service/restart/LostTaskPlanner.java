@@ -15,14 +15,12 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.replica.ReplicaTraits;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
@@ -72,10 +70,9 @@ public final class LostTaskPlanner implements Planner {
   // Derived from the state.
   private final Map<Slot, Boolean> lost = new TreeMap<>();
 
-  /// Shuts a lost task down. A task that has started stands by, if all managers can store that.
-  static void giveUp(ClusterState state, Task task, Task successor, Plan.Builder plan) {
-    if (FeatureLevels.level(state.cluster()) >= Feature.FEATURE_PROJECTS_VALUE
-        && TaskStates.isLive(task)
+  /// Shuts a lost task down. A task that has started stands by.
+  static void giveUp(Task task, Task successor, Plan.Builder plan) {
+    if (TaskStates.isLive(task)
         && !TaskStates.isBefore(task.getStatus().getState(), TaskState.TASK_STATE_STARTING)) {
       plan.update(
           task.toBuilder()

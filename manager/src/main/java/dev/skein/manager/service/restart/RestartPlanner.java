@@ -153,7 +153,7 @@ public final class RestartPlanner implements Planner {
       if (replaced || TaskStates.isTerminal(task.getStatus().getState())) {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       } else if (SlotHistory.isLost(task, state)) {
-        LostTaskPlanner.giveUp(state, task, successor, plan);
+        LostTaskPlanner.giveUp(task, successor, plan);
       } else if ((awaitsStopOf(successor, task) || successor.getSingleton())
           && successor.getStatus().getState() == TaskState.TASK_STATE_READY
           && !SlotHistory.isLost(successor, state)) {
@@ -201,8 +201,8 @@ public final class RestartPlanner implements Planner {
           history.hasOneStoppingBeside(task, state)
               ? TaskState.TASK_STATE_READY
               : TaskState.TASK_STATE_RUNNING;
-      var successor = tasks.successor(state, service.service(), task, slot, desired, now).build();
-      LostTaskPlanner.giveUp(state, task, successor, plan);
+      var successor = tasks.successor(service.service(), task, slot, desired, now).build();
+      LostTaskPlanner.giveUp(task, successor, plan);
       plan.create(successor);
     }
 
@@ -222,7 +222,7 @@ public final class RestartPlanner implements Planner {
           var desired = mayStart ? TaskState.TASK_STATE_RUNNING : TaskState.TASK_STATE_READY;
           var replacement =
               tasks
-                  .successor(state, service.service(), task, slot, desired, now)
+                  .successor(service.service(), task, slot, desired, now)
                   .setRestarts(restarts)
                   .setRestartStreak(streak);
           if (task.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN
@@ -239,13 +239,10 @@ public final class RestartPlanner implements Planner {
 
     /// A restarted replica keeps its capacity, and remembers where it has failed.
     private Task.Builder afterEnd(Task ended, Task.Builder replacement) {
-      if (!HeldCapacity.isStored(state)) {
-        return replacement;
-      }
       if (ended.getSlot() > 0 && ended.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN) {
         replacement.clearFailures().addAllFailures(SlotFailures.after(ended, now));
       }
-      return HeldCapacity.hold(state, replacement, ended.getNodeId());
+      return HeldCapacity.hold(replacement, ended.getNodeId());
     }
 
     /// Starts a waiting task when its delay is over and its predecessors have stopped.

@@ -59,8 +59,8 @@ public final class SharedNamespacePlanner implements Planner {
       plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       if (SlotHistory.of(state, slot).filling().size() == 1) {
         var successor =
-            tasks.successor(state, service, task, slot, TaskState.TASK_STATE_READY, now);
-        plan.create(HeldCapacity.hold(state, successor, nextNodeOfOwner(state, task)).build());
+            tasks.successor(service, task, slot, TaskState.TASK_STATE_READY, now);
+        plan.create(HeldCapacity.hold(successor, nextNodeOfOwner(state, task)).build());
       }
     }
     return plan.build();

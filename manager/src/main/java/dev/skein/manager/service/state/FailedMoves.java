@@ -1,9 +1,7 @@
 package dev.skein.manager.service.state;
 
 import dev.skein.common.time.Times;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.task.TaskStates;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
@@ -23,9 +21,6 @@ public final class FailedMoves {
 
   /// Returns the count for a task that is moved to the node now.
   public static int before(ClusterState state, String serviceId, String nodeId, Instant now) {
-    if (!isStored(state)) {
-      return 0;
-    }
     return state.tasksOfService(serviceId).stream()
         .filter(task -> task.getNodeId().equals(nodeId) && isFailedMove(state, task, now))
         .mapToInt(task -> task.getFailedMoves() + 1)
@@ -34,14 +29,10 @@ public final class FailedMoves {
   }
 
   /// Whether the task's failure makes automatic moves skip its node. One failure is enough if the
-  /// task never ran, or if the cluster can't store the count yet.
+  /// task never ran.
   static boolean barsNode(ClusterState state, Task task, Instant now) {
     return isFailedMove(state, task, now)
-        && (task.getFailedMoves() + 1 >= MAX || !task.hasRunningSince() || !isStored(state));
-  }
-
-  private static boolean isStored(ClusterState state) {
-    return FeatureLevels.level(state.cluster()) >= Feature.FEATURE_FAILED_MOVES_VALUE;
+        && (task.getFailedMoves() + 1 >= MAX || !task.hasRunningSince());
   }
 
   /// Whether the task was moved to its node, and recently failed soon after.

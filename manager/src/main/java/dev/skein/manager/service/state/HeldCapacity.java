@@ -1,25 +1,17 @@
 package dev.skein.manager.service.state;
 
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.task.TaskStates;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Task;
-import dev.skein.state.ClusterState;
 
 /// Keeps capacity on one node for a successor until the scheduler assigns it, so that no other task
 /// takes what its predecessor frees. The scheduler may still choose a better node. Pure.
 public final class HeldCapacity {
   private HeldCapacity() {}
 
-  /// Whether all managers can store holds. Otherwise no task has one.
-  public static boolean isStored(ClusterState state) {
-    return FeatureLevels.level(state.cluster()) >= Feature.FEATURE_ORCHESTRATION_VALUE;
-  }
-
   /// Holds capacity on a node for a task that is about to be created.
-  public static Task.Builder hold(ClusterState state, Task.Builder successor, String nodeId) {
+  public static Task.Builder hold(Task.Builder successor, String nodeId) {
     var mayRunThere = successor.getNodeId().isEmpty() || successor.getNodeId().equals(nodeId);
-    return isStored(state) && mayRunThere ? successor.setHeldNodeId(nodeId) : successor;
+    return mayRunThere ? successor.setHeldNodeId(nodeId) : successor;
   }
 
   /// Whether capacity is held for the task.

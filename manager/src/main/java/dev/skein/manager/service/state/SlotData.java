@@ -5,7 +5,6 @@ import dev.skein.model.replica.ReplicaTraits.Trait;
 import dev.skein.model.volume.DataMount;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
-import dev.skein.state.ClusterState;
 import dev.skein.state.SpecRevisions;
 
 /// Records on which node a slot has local data that no volume claim pins, as in a bind mount. The
@@ -15,13 +14,11 @@ public final class SlotData {
   private SlotData() {}
 
   /// Tells a successor where its predecessor has left data that the successor mounts too.
-  public static Task.Builder passOn(
-      ClusterState state, Service service, Task predecessor, Task.Builder successor) {
+  public static Task.Builder passOn(Service service, Task predecessor, Task.Builder successor) {
     var next = DataMount.written(SpecRevisions.template(service, successor.getSpecVersion()));
     var keepsData =
         !next.isEmpty()
             && predecessor.getSlot() > 0
-            && HeldCapacity.isStored(state)
             && ReplicaTraits.of(service.getSpec()).has(Trait.LOCAL_DATA)
             && DataMount.written(SpecRevisions.template(service, predecessor.getSpecVersion()))
                 .stream()

@@ -1,6 +1,5 @@
 package dev.skein.manager.service.state;
 
-import dev.skein.model.code.MessageCodes;
 import dev.skein.model.route.Routes;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.RouteTls;
@@ -17,7 +16,7 @@ public final class UpdateStates {
 
   /// Whether the last update has failed, and its failure action has rolled it back.
   public static boolean hasRolledBackByItself(Service service) {
-    return MessageCodes.of(service.getUpdateStatus()) == UpdateCode.UPDATE_CODE_AUTOMATIC_ROLLBACK;
+    return service.getUpdateStatus().getMessageCode() == UpdateCode.UPDATE_CODE_AUTOMATIC_ROLLBACK;
   }
 
   /// Whether an update or a rollback replaces tasks now.

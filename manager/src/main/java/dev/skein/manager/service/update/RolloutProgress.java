@@ -117,14 +117,12 @@ final class RolloutProgress {
     }
   }
 
-  /// Without holds, the next slot's predecessor could lose its capacity to this task.
   private boolean hasNoPlace(Task task, SlotHistory history) {
     if (task.getWasPending()) {
       return true;
     }
     if (!SlotHistory.wasNeverAssigned(task)
         || HeldCapacity.isHeldFor(task)
-        || !HeldCapacity.isStored(state)
         || history.hasOneStoppingBeside(task, state)) {
       return false;
     }

@@ -97,8 +97,7 @@ final class SlotReplacer {
         }
         var first = obstacles.placeless() == 0 ? why(last, reason) : obstacles.reason();
         obstacles = new Obstacles(obstacles.placeless() + 1, first, obstacles.isOverBudget());
-      } else if (found instanceof SuccessorTrial.NoPlace && HeldCapacity.isStored(state)) {
-        // Without holds, a pending task would take what the next replaced task frees.
+      } else if (found instanceof SuccessorTrial.NoPlace) {
         pending.add(history);
       } else {
         var awaited = takeTurn(Slot.of(last));
@@ -143,7 +142,7 @@ final class SlotReplacer {
   void replaceAt(SuccessorTrial.Place place) {
     trial.take(place);
     var successor = replace(SlotHistory.of(place.successor().gone()));
-    plan.create(HeldCapacity.hold(state, successor, place.node().getId()).build());
+    plan.create(HeldCapacity.hold(successor, place.node().getId()).build());
   }
 
   /// Whether [#replaceNext] has met a slot whose successor has no place.
@@ -211,6 +210,6 @@ final class SlotReplacer {
       faultsOfNodes = SlotFailures.faultsOfNodes(state.tasksOfService(service.getId()), now);
     }
     var successor = tasks.create(service, Slot.of(last), service.getSpecVersion(), desired, now);
-    return SlotData.passOn(state, service, last, successor.addAllFailures(faultsOfNodes));
+    return SlotData.passOn(service, last, successor.addAllFailures(faultsOfNodes));
   }
 }

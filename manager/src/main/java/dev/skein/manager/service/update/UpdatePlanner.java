@@ -16,13 +16,11 @@ import dev.skein.manager.review.LossNotices;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.DisruptionBudgets;
-import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.service.state.WorkloadGroups;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.route.Routes;
@@ -238,7 +236,7 @@ public final class UpdatePlanner implements Planner {
     /// Returns the status with the reason why the update waits, and since when.
     private UpdateStatus withWait(UpdateStatus status, SlotReplacer.Obstacles obstacles) {
       var changed = status.toBuilder();
-      if (obstacles.reason().isEmpty() || !HeldCapacity.isStored(state)) {
+      if (obstacles.reason().isEmpty()) {
         return changed.clearWaiting().clearWaitingSince().build();
       }
       if (!status.hasWaitingSince()
@@ -352,10 +350,8 @@ public final class UpdatePlanner implements Planner {
           UpdateStatus.newBuilder()
               .setState(UpdateState.UPDATE_STATE_ROLLBACK_STARTED)
               .setStartedAt(Times.timestamp(now))
-              .setMessage(ReleasedSentences.ROLLED_BACK + cause + lost);
-      if (MessageCodes.areStored(state.cluster())) {
-        status.setMessageCode(UpdateCode.UPDATE_CODE_AUTOMATIC_ROLLBACK);
-      }
+              .setMessage(ReleasedSentences.ROLLED_BACK + cause + lost)
+              .setMessageCode(UpdateCode.UPDATE_CODE_AUTOMATIC_ROLLBACK);
       var restored =
           service.toBuilder()
               .addRevisions(SpecRevisions.retired(service))

@@ -1,9 +1,7 @@
 package dev.skein.manager.stack.state;
 
 import dev.skein.common.text.LetterCase;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.DeployerNames;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
@@ -39,7 +37,7 @@ public final class NameAuthors {
   public static Service recorded(
       ClusterState state, Service service, Predicate<String> isDeployers) {
     var names = names(service);
-    if (names.isEmpty() || !areStored(state)) {
+    if (names.isEmpty()) {
       return service.hasDeployerNames()
           ? service.toBuilder().clearDeployerNames().build()
           : service;
@@ -61,9 +59,6 @@ public final class NameAuthors {
   public static StackDefinition recorded(
       ClusterState state, Stack stack, StackDefinition.Builder definition, boolean isDeployers) {
     var recorded = definition.clone();
-    if (!areStored(state)) {
-      return recorded.build();
-    }
     var latest =
         stack.getRevisionsCount() == 0 ? StackRevision.getDefaultInstance() : Stacks.latest(stack);
     var earlier = ofDeployers(state, Stacks.definition(state, latest));
@@ -85,11 +80,6 @@ public final class NameAuthors {
       }
     }
     return recorded.build();
-  }
-
-  /// Whether the cluster's feature level allows records.
-  public static boolean areStored(ClusterState state) {
-    return FeatureLevels.level(state.cluster()) >= Feature.FEATURE_OWNERS_VALUE;
   }
 
   /// Returns the names that deployers have given the service.

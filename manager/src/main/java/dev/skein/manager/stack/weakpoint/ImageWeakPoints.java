@@ -114,11 +114,6 @@ final class ImageWeakPoints {
                   + " that the tag has now."
               : " NAME@DIGEST.");
     }
-    if (!RegistryCopies.areSupported(state)
-        || state.nodes().values().stream().filter(RegistryCopies::canHold).count()
-            < StoredImages.COPIES) {
-      return "Older releases keep no copies of registry images: upgrade all nodes.";
-    }
     if (copy.getId().isEmpty()) {
       return "Skein makes the copies once an available node can run the service.";
     }

@@ -5,10 +5,8 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.vm.Discs;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.state.ClusterState;
 import dev.skein.state.StoredImages;
@@ -53,13 +51,6 @@ public final class DiscRules {
           mount.setSource(name.withDigest(image.getId()).familiar());
         }
       }
-    }
-  }
-
-  static void checkLevel(ClusterState state, TaskSpec task) throws Rejection {
-    if (!Discs.of(task).isEmpty()
-        && FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
-      throw precondition("not all managers know CD-ROM drives yet: update skein on them");
     }
   }
 

@@ -10,9 +10,7 @@ import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.vm.Vms;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -122,15 +120,9 @@ public final class DiskWarnings {
         && !KeptDisks.isExchanged(service)
         && !service.getSpec().getVolumeRoaming()
         && node != null
-        && setsAside(state, task)
         && revisions.currentRequirements().constraintsHold(node)
         && VmImageRules.isSame(image, revisions.of(task).getTask().getContainerSpec().getImage())
         && KeptDisks.holders(state, service, task.getSlot()).isEmpty();
-  }
-
-  private static boolean setsAside(ClusterState state, Task task) {
-    var node = state.node(task.getNodeId());
-    return node != null && FeatureLevels.level(node) >= Feature.FEATURE_PROJECTS_VALUE;
   }
 
   private static List<String> about(ClusterState state, Stream<Task> tasks) {
@@ -142,10 +134,7 @@ public final class DiskWarnings {
   private static String warning(ClusterState state, Task task) {
     var name = ServiceStates.replicaName(state, task.getId());
     var node = VolumeJobs.nodeName(state, task.getNodeId());
-    return setsAside(state, task)
-        ? "the disk of %1$s is discarded with all that was written to it. Node %2$s keeps it for %3$d days, unless later disks of this replica displace it: \"skein volume recover %1$s VOLUME\" brings it back for --keep-disk VOLUME"
-            .formatted(name, node, Vms.DISCARDED_DAYS)
-        : "the disk of %s is deleted with all that was written to it: node %s runs an older version, which can neither keep nor adopt it"
-            .formatted(name, node);
+    return "the disk of %1$s is discarded with all that was written to it. Node %2$s keeps it for %3$d days, unless later disks of this replica displace it: \"skein volume recover %1$s VOLUME\" brings it back for --keep-disk VOLUME"
+        .formatted(name, node, Vms.DISCARDED_DAYS);
   }
 }

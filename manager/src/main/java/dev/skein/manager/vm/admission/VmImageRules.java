@@ -1,14 +1,11 @@
 package dev.skein.manager.vm.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
-import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.vm.Vms;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VmSpec;
@@ -54,14 +51,7 @@ public final class VmImageRules {
     if (!data.isEmpty() && !data.matches("(?is)(#|content-type:|mime-version:).*")) {
       warnings.add("cloud-init ignores the user data: begin it with #cloud-config or #!");
     }
-    checkKept(state, before, spec);
-    // An older leader would ignore the image's labels, and start the guest without these.
-    var hardware = Vms.hardware(task);
-    if ((hardware.getTpm() || hardware.getSecureBoot())
-        && FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
-      throw precondition("not all managers know a TPM and Secure Boot yet: update skein on them");
-    }
-    DiscRules.checkLevel(state, task);
+    checkKept(before, spec);
     if (image(before).equals(image(spec))) {
       return;
     }
@@ -84,13 +74,7 @@ public final class VmImageRules {
     }
   }
 
-  private static void checkKept(ClusterState state, ServiceSpec before, ServiceSpec spec)
-      throws Rejection {
-    if (Vms.keepsRoot(spec.getTaskTemplate().getContainerSpec())
-        && FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
-      throw precondition(
-          "not all managers can keep a system container's root yet: update skein on them");
-    }
+  private static void checkKept(ServiceSpec before, ServiceSpec spec) throws Rejection {
     var kept = keptVolume(before);
     if (!kept.isEmpty() && kept.equals(keptVolume(spec)) && !isSame(image(before), image(spec))) {
       throw invalid(

@@ -8,13 +8,11 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.vm.CpuModels;
 import dev.skein.model.vm.Discs;
 import dev.skein.model.vm.Vms;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Node;
@@ -128,9 +126,6 @@ public final class MigrationRules {
     var has = node.getDescription().getVm();
     var machine = task.getStatus().getVm();
     var hardware = machine.getHardware();
-    if (FeatureLevels.level(node) < Feature.FEATURE_MACHINES_VALUE) {
-      return "its program is too old: update skein there";
-    }
     if (!node.getDescription().hasVm()) {
       return "it runs no virtual machines";
     }

@@ -4,11 +4,9 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.vm.Vms;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -63,8 +61,8 @@ public final class KeptDisks {
     return !former.isEmpty() && !former.equals(volume(service));
   }
 
-  /// The nodes on which the volume of a slot has a disk already. An older node does not list its
-  /// disks, so its claim counts.
+  /// The nodes on which the volume of a slot has a disk already. A claim counts too if the node's
+  /// stored description may lack disks, as that of a removed or long absent node does.
   public static List<Node> holders(ClusterState state, Service service, int slot) {
     var name = service.getSpec().getName();
     var claim = VolumeClaim.newBuilder().setService(name).setVolume(volume(service)).build();
@@ -75,9 +73,8 @@ public final class KeptDisks {
                     !disk.getOldCopy()
                         && disk.getVolume()
                             .equals(VolumeGroup.name(state, node.getId(), claim, slot)));
-    Predicate<Node> claims = node -> claims(node, service, slot);
     return VolumeClaimHolders.of(state).stream()
-        .filter(node -> (listsDisks(state, node) ? lists : claims).test(node))
+        .filter(node -> lists.test(node) || (!listsAllDisks(node) && claims(node, service, slot)))
         .toList();
   }
 
@@ -89,9 +86,9 @@ public final class KeptDisks {
             claim.getVolume().equals(volume(service)) && claim.getSlotsList().contains(slot));
   }
 
-  private static boolean listsDisks(ClusterState state, Node node) {
-    return Math.min(FeatureLevels.level(state.cluster()), FeatureLevels.level(node))
-        >= Feature.FEATURE_PROJECTS_VALUE;
+  private static boolean listsAllDisks(Node node) {
+    var description = node.getDescription();
+    return description.hasVolumes() && !description.getVolumes().getIncomplete();
   }
 
   /// Returns the nodes on which slots must start with kept disks that no task has claimed yet: the

@@ -362,9 +362,9 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
         if (isEmptied && ServiceStates.getsTasks(service.service())) {
           var successor =
               factory.successor(
-                  state, service.service(), last, slot, TaskState.TASK_STATE_READY, now);
+                  service.service(), last, slot, TaskState.TASK_STATE_READY, now);
           var nodeId = VolumeJobRules.changesNode(job) ? job.getTargetNodeId() : last.getNodeId();
-          plan.create(HeldCapacity.hold(state, successor, nodeId).build());
+          plan.create(HeldCapacity.hold(successor, nodeId).build());
         }
         isOver = true;
       }

@@ -172,25 +172,13 @@ class AlertServiceTest {
   }
 
   @Test
-  void theWeeklyReportNeedsAChannelForMessagesAndManagersThatKnowIt() {
+  void theWeeklyReportNeedsAChannelForMessages() {
     assertThat(add(channel("plain")).getOutdatedImages()).isFalse();
     assertThat(add(channel("weekly").setOutdatedImages(true)).getOutdatedImages()).isTrue();
     var pulse = channel("pulse").setUrl("https://monitor.test/ping");
     pulse.setFormat(AlertFormat.ALERT_FORMAT_HEARTBEAT);
     assertThatThrownBy(() -> add(pulse.setOutdatedImages(true)))
         .hasMessageContaining("leave out --outdated-images");
-
-    var older = new InMemoryStore();
-    var cluster = Cluster.newBuilder().setId("c1").setFeatureLevel(11).build();
-    older.commit(ChangeSets.of(now, ChangeSets.create(cluster)));
-    var executor =
-        new MutationExecutor(older, new Admission(List::of, random), () -> now, Runnable::run);
-    var mixed =
-        new AlertService(older, executor, (_, _) -> {}, List::of, new IdSource(random), () -> now);
-    call(mixed::addChannel, channel("plain").build());
-    assertThatThrownBy(
-            () -> call(mixed::addChannel, channel("weekly").setOutdatedImages(true).build()))
-        .hasMessageContaining("not all managers know");
   }
 
   @Test
@@ -210,16 +198,6 @@ class AlertServiceTest {
       add(channel("c" + i));
     }
     assertThatThrownBy(() -> add(channel("more"))).hasMessageContaining("limit of 32");
-  }
-
-  @Test
-  void olderManagersGetNoChannelAndNoMute() {
-    var older = store.state().cluster().toBuilder().setFeatureLevel(6).build();
-    store.commit(ChangeSets.of(now, ChangeSets.update(older)));
-
-    assertThatThrownBy(() -> add(channel("a"))).hasMessageContaining("not all managers know");
-    assertThatThrownBy(() -> mute("", Duration.ofDays(1)))
-        .hasMessageContaining("not all managers know");
   }
 
   @Test

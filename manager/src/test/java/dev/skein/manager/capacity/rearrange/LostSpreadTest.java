@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.ProblemFinder;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Problem;
@@ -24,7 +23,7 @@ class LostSpreadTest {
   void twoReplicasOnTwoNodes() {
     var spec = World.replicated("web", 2);
     spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
-    world.cluster(5).featureLevel(FeatureLevels.PROGRAM).nodes("a", "b").create(spec).work();
+    world.cluster(5).nodes("a", "b").create(spec).work();
   }
 
   private List<String> nodes() {

@@ -5,7 +5,6 @@ import static dev.skein.manager.plan.World.reservations;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.PublishMode;
@@ -18,7 +17,7 @@ import org.junit.jupiter.api.Test;
 
 /// A rebalance makes room for pending tasks. The nodes have 4 GB each.
 class RoomForPendingTest {
-  private final World world = new World().cluster(5).featureLevel(FeatureLevels.PROGRAM);
+  private final World world = new World().cluster(5);
 
   private static ServiceSpec.Builder sized(String name, long replicas, double gigabytes) {
     var spec = replicated(name, replicas);

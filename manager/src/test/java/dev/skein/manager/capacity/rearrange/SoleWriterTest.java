@@ -62,7 +62,7 @@ class SoleWriterTest {
 
   @BeforeEach
   void countWriters() {
-    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
+    world.cluster(5);
     join("a");
     world.afterEachPlan(state ->
         state.tasks().values().stream()

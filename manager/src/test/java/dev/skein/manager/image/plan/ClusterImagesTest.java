@@ -12,9 +12,7 @@ import dev.skein.manager.image.admission.ImageAdmission;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Holding;
 import dev.skein.proto.v1.HoldingReport;
 import dev.skein.proto.v1.Image;
@@ -29,7 +27,6 @@ import dev.skein.state.StoredImages;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -43,15 +40,7 @@ class ClusterImagesTest {
 
   @BeforeEach
   void nodes() {
-    for (var name : List.of("a", "b", "c", "d")) {
-      level(name, FeatureLevels.PROGRAM);
-    }
-  }
-
-  private void level(String name, int level) {
-    world.node(
-        name,
-        node -> node.setDescription(node.getDescription().toBuilder().setFeatureLevel(level)));
+    world.nodes("a", "b", "c", "d");
   }
 
   private void state(String name, NodeState state) {
@@ -119,8 +108,8 @@ class ClusterImagesTest {
   }
 
   @Test
-  void aSecondNodeOfTheRightLevelIsAskedForACopy() throws Rejection {
-    level("b", 5);
+  void aSecondReadyNodeIsAskedForACopy() throws Rejection {
+    world.nodeState("b", NodeState.NODE_STATE_DOWN);
     apply(commit("a", ONE, "web:1"));
     assertThat(holders(ONE)).containsExactly("a COMPLETE", "c COPYING");
     assertThat(StoredImages.holdings(world.state(), "c")).map(Holding::getCopy).containsOnly(true);
@@ -246,14 +235,9 @@ class ClusterImagesTest {
   }
 
   @Test
-  void tagsAreCheckedAndLimited() {
+  void tagsAreChecked() {
     for (var tag : List.of("Web", "", "web@" + ONE, "web:a b")) {
       assertThatThrownBy(() -> apply(commit("a", ONE, tag))).hasMessageStartingWith("invalid tag");
     }
-    world.cluster(5).featureLevel(Feature.FEATURE_HOUSEKEEPING_VALUE - 1);
-    var many = IntStream.rangeClosed(0, 100).mapToObj(n -> "web:" + n).toArray(String[]::new);
-    assertThatThrownBy(() -> apply(commit("a", ONE, many)))
-        .as("while a manager is older")
-        .hasMessageContainingAll("100 tags", "once all managers are upgraded");
   }
 }

@@ -11,11 +11,9 @@ import dev.skein.manager.image.state.ServiceImages;
 import dev.skein.manager.image.transfer.BlobLocator;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.stack.weakpoint.WeakPoints;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.RegistryAuths;
 import dev.skein.proto.v1.AllowRequest;
 import dev.skein.proto.v1.Blob;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HolderState;
 import dev.skein.proto.v1.Holding;
 import dev.skein.proto.v1.HoldingReport;
@@ -45,15 +43,15 @@ class RegistryCopiesTest {
 
   @BeforeEach
   void nodes() {
-    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
-    List.of("a", "b", "c").forEach(name -> node(name, FeatureLevels.PROGRAM, "x86_64"));
+    world.cluster(5);
+    List.of("a", "b", "c").forEach(name -> node(name, "x86_64"));
   }
 
-  private void node(String name, int level, String architecture) {
+  private void node(String name, String architecture) {
     world.node(
         name,
         node -> {
-          var description = node.getDescriptionBuilder().setFeatureLevel(level);
+          var description = node.getDescriptionBuilder();
           description.getPlatformBuilder().setArchitecture(architecture);
           description.addCapabilitiesBuilder().setName("container").setAvailable(true);
           return node;
@@ -275,8 +273,8 @@ class RegistryCopiesTest {
 
   @Test
   void aServiceWithoutTasksIsCopiedForEachArchitectureOnWhichItCanRun() {
-    node("arm", FeatureLevels.PROGRAM, "aarch64");
-    node("risc", FeatureLevels.PROGRAM, "riscv64");
+    node("arm", "aarch64");
+    node("risc", "riscv64");
     world.create(spec("web", image(1), "node.hostname!=risc")).scale("web", 0).pass(MOMENT);
     assertThat(copies("web"))
         .map(copy -> copy.getArchitecture() + " " + copy.getDownloader())
@@ -293,20 +291,12 @@ class RegistryCopiesTest {
   }
 
   @Test
-  void anOlderNodeIsNotAskedForACopy() {
-    node("b", Feature.FEATURE_WORKLOADS_VALUE, "x86_64");
-    run("web", "a");
-    finish("web", "");
-    assertThat(holders("web")).containsExactly("a COMPLETE", "c COMPLETE");
-  }
-
-  @Test
   void aSingleNodeKeepsNoCopyUntilAnotherJoins() {
     world.removeNode("b").removeNode("c");
     run("web", "a");
     assertThat(copies("web")).isEmpty();
     assertThat(weakPoints().getFirst().getAdvice()).startsWith("Add a second node");
-    node("d", FeatureLevels.PROGRAM, "x86_64");
+    node("d", "x86_64");
     world.pass(MOMENT);
     assertThat(holders("web")).containsExactly("a COPYING");
   }

@@ -18,9 +18,9 @@ import org.junit.jupiter.api.Test;
 class ImageFeedTest {
   private final DispatchWorld world = new DispatchWorld();
 
-  private long open(String node, int level) {
+  private long open(String node) {
     var hello = AgentHello.newBuilder().setAddr(DispatchWorld.addressOf(node));
-    hello.getDescriptionBuilder().setHostname(node).setFeatureLevel(level);
+    hello.getDescriptionBuilder().setHostname(node).setFeatureLevel(FeatureLevels.PROGRAM);
     return world.open(node, hello);
   }
 
@@ -36,22 +36,19 @@ class ImageFeedTest {
   }
 
   @Test
-  void onlyHoldersThatKnowTheMessageAreNudged() {
-    List.of("n1", "n2", "n3").forEach(node -> world.node(node, NodeState.NODE_STATE_UNKNOWN));
-    var holder = open("n1", FeatureLevels.PROGRAM);
-    var other = open("n2", FeatureLevels.PROGRAM);
-    var older = open("n3", 5);
-    assertThat(nudged(holder, other, older)).isEmpty();
+  void onlyHoldersAreNudged() {
+    List.of("n1", "n2").forEach(node -> world.node(node, NodeState.NODE_STATE_UNKNOWN));
+    var holder = open("n1");
+    var other = open("n2");
+    assertThat(nudged(holder, other)).isEmpty();
 
     var image = Image.newBuilder().setId("sha256:1");
     image.addHoldersBuilder().setNodeId("n1").setState(HolderState.HOLDER_STATE_COMPLETE);
-    image.addHoldersBuilder().setNodeId("n3").setState(HolderState.HOLDER_STATE_COMPLETE);
     world.change(ChangeSets.create(Kinds.IMAGE, image.build()).toBuilder());
-    assertThat(nudged(holder, other, older)).containsExactly(holder);
+    assertThat(nudged(holder, other)).containsExactly(holder);
 
-    var again = open("n1", FeatureLevels.PROGRAM);
-    assertThat(nudged(again, open("n2", FeatureLevels.PROGRAM), open("n3", 5)))
-        .containsExactly(again);
+    var again = open("n1");
+    assertThat(nudged(again, open("n2"))).containsExactly(again);
     world.remove(Kinds.IMAGE, "sha256:1");
     assertThat(nudged(again)).containsExactly(again);
   }

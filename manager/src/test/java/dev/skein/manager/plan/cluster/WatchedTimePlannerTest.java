@@ -6,10 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.common.time.Times;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.plan.reap.ReapPlanner;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.service.Defaults;
-import dev.skein.proto.v1.Feature;
-import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateState;
@@ -27,7 +24,7 @@ class WatchedTimePlannerTest {
 
   @BeforeEach
   void start() {
-    world.cluster(5).featureLevel(FeatureLevels.PROGRAM).nodes("a");
+    world.cluster(5).nodes("a");
   }
 
   /// The remedy waits for its whole delay after a standstill, and elections don't extend that.
@@ -93,15 +90,5 @@ class WatchedTimePlannerTest {
     world.elapse(WEEKEND.negated()).changeLeader().settle();
 
     assertThat(world.state().cluster().getWatchedSince()).isEqualTo(Times.timestamp(world.now()));
-  }
-
-  @Test
-  void nothingIsStoredUntilAllManagersCanReadIt() {
-    var old = new World().cluster(5).featureLevel(Feature.FEATURE_OWNERS_VALUE);
-    old.node("m", node -> node.setManagerStatus(ManagerStatus.newBuilder().setRaftId("m")));
-
-    old.standstill(WEEKEND).settle();
-
-    assertThat(old.state().cluster().hasWatchedSince()).isFalse();
   }
 }

@@ -4,10 +4,8 @@ import static dev.skein.manager.plan.World.replicated;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.task.TaskStates;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NodeAilment;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeChecks;
@@ -25,7 +23,6 @@ class FailedMovesTest {
   private static final Duration BUDGET = Duration.ofMinutes(2);
 
   private final World world = new World();
-  private int level = FeatureLevels.PROGRAM;
 
   @Test
   void aReplicaThatRunsWellAfterOneCrashLetsFurtherReplicasFollow() {
@@ -94,7 +91,6 @@ class FailedMovesTest {
 
   @Test
   void aBriefOutageThatTheTaskSurvivesDoesNotEndItsRunTime() {
-    level = Feature.FEATURE_FAILED_MOVES_VALUE - 1;
     start();
     world.passWorking(Duration.ofMinutes(1));
     var moved = world.on("web", "a");
@@ -170,31 +166,15 @@ class FailedMovesTest {
     assertThatAIsSkippedForAnHour();
   }
 
-  @Test
-  void oneFailedMoveIsEnoughWhileAnOlderManagerCannotStoreTheCount() {
-    level = Feature.FEATURE_FAILED_MOVES_VALUE - 1;
-    start();
-    world.passWorking(Duration.ofMinutes(1));
-
-    rebootA();
-
-    assertThatAIsSkippedForAnHour();
-  }
-
   /// Both replicas run on b when a joins.
   private void start() {
-    world.cluster(5).featureLevel(level);
+    world.cluster(5);
     var cluster = world.state().clusterOrEmpty().toBuilder();
     cluster.getSpecBuilder().getOrchestrationBuilder().setAutopilot(true);
     world.change(ChangeSets.update(cluster.build()));
-    join("b");
+    world.nodes("b");
     world.create(replicated("web", 2)).passWorking(Duration.ofMinutes(1));
-    join("a");
-  }
-
-  private void join(String name) {
-    world.node(
-        name, node -> node.setDescription(node.getDescriptionBuilder().setFeatureLevel(level)));
+    world.nodes("a");
   }
 
   private void crashTheMovedReplicaAndWait(Duration time) {

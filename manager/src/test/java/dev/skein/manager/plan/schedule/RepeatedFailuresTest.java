@@ -31,7 +31,7 @@ class RepeatedFailuresTest {
   private int failedMoves;
 
   private void cluster(long history, String... nodes) {
-    world.cluster(history).featureLevel(FeatureLevels.PROGRAM);
+    world.cluster(history);
     List.of(nodes).forEach(this::join);
   }
 

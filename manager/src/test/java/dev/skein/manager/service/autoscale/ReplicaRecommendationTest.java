@@ -96,13 +96,13 @@ class ReplicaRecommendationTest {
   }
 
   @Test
-  void requestsReplaceTheirConnectionsAndAnOlderNodesConnectionsCount() {
-    var older = NodeStats.newBuilder();
-    older.addServicesBuilder().setServiceId("web").setConnectionsPerSecond(7);
-    var newer = NodeStats.newBuilder();
-    var web = newer.addServicesBuilder().setServiceId("web").setConnectionsPerSecond(5);
+  void requestsReplaceTheirConnectionsAndOtherConnectionsCount() {
+    var tcp = NodeStats.newBuilder();
+    tcp.addServicesBuilder().setServiceId("web").setConnectionsPerSecond(7);
+    var http = NodeStats.newBuilder();
+    var web = http.addServicesBuilder().setServiceId("web").setConnectionsPerSecond(5);
     web.setHttpConnectionsPerSecond(2).setRequestsPerSecond(300);
-    var reports = Map.of("n1", older.build(), "n2", newer.build());
+    var reports = Map.of("n1", tcp.build(), "n2", http.build());
     var service = Service.newBuilder().setId("web").build();
 
     var demand = ScalingMetrics.of(ClusterState.empty(), service, reports, false);

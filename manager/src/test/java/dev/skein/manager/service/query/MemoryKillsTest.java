@@ -8,6 +8,7 @@ import dev.skein.proto.v1.NodeOutlook;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
 import java.time.Duration;
 import java.util.List;
@@ -34,15 +35,15 @@ class MemoryKillsTest {
     return MemoryKills.of(new Observation(world.state(), stats, List.of(), world.now()));
   }
 
-  private void failAndRestart(String error) {
-    world.report(world.slot("web", 1), TaskState.TASK_STATE_FAILED, error);
+  private void failAndRestart(TaskCode code, String error) {
+    world.report(world.slot("web", 1), TaskState.TASK_STATE_FAILED, code, error);
     world.passWorking(Duration.ofMinutes(1));
     assertThat(world.running("web")).hasSize(1);
   }
 
   @Test
   void aKillIsToldForADayAlthoughTheRestartWorked() {
-    failAndRestart(KILLED);
+    failAndRestart(TaskCode.TASK_CODE_MEMORY_KILL, KILLED);
 
     assertThat(problems())
         .extracting(Problem::getText)
@@ -55,7 +56,7 @@ class MemoryKillsTest {
 
   @Test
   void raisingTheLimitEndsTheProblem() {
-    failAndRestart(KILLED);
+    failAndRestart(TaskCode.TASK_CODE_MEMORY_KILL, KILLED);
     world.update("web", spec -> limited(spec, 128));
 
     assertThat(problems()).isEmpty();
@@ -63,7 +64,9 @@ class MemoryKillsTest {
 
   @Test
   void aTaskThatHasSurvivedTheKillCountsButAProgramsOwnWordsDoNot() {
-    failAndRestart("unhealthy: the health check failed 3 times in a row: redis is out of memory");
+    failAndRestart(
+        TaskCode.TASK_CODE_UNSPECIFIED,
+        "unhealthy: the health check failed 3 times in a row: redis is out of memory");
 
     assertThat(problems()).isEmpty();
     assertThat(problems(world.slot("web", 1).getId())).hasSize(1);

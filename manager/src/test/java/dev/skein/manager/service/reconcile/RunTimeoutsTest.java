@@ -13,7 +13,6 @@ import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.service.query.Convergence;
 import dev.skein.manager.service.state.JobRuns;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;
@@ -31,7 +30,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /// Cron jobs whose runs hang, with and without a timeout. The world's clock starts at midnight.
 class RunTimeoutsTest {
   private final World world =
-      new World().cluster(1).featureLevel(FeatureLevels.PROGRAM).nodes("a", "b");
+      new World().cluster(1).nodes("a", "b");
 
   private static ServiceSpec.Builder job(String cron, ScheduleConcurrency concurrency) {
     var job = World.replicated("sum", 0);

@@ -7,7 +7,6 @@ import dev.skein.manager.plan.World;
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
-import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Task;
@@ -28,9 +27,9 @@ class LostTaskPlannerTest {
   private final World world = new World();
 
   /// Returns the only task of a cluster whose only node is down.
-  private Task lose(int featureLevel) {
-    world.change(
-        ChangeSets.create(Cluster.newBuilder().setId("c").setFeatureLevel(featureLevel).build()));
+  private Task lose() {
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
+    world.change(ChangeSets.create(cluster.build()));
     world.nodes("a").create(World.replicated("web", 1)).work();
     var task = world.slot("web", 1);
     world.pass(Duration.ofSeconds(1)).nodeState("a", NodeState.NODE_STATE_DOWN).settle();
@@ -45,7 +44,7 @@ class LostTaskPlannerTest {
 
   @Test
   void aTaskGoesOnIfItsNodeReturnsBeforeItsSuccessorHasANode() {
-    var task = lose(FeatureLevels.PROGRAM);
+    var task = lose();
     assertThat(world.live("web")).extracting(Task::getNodeId).containsExactly("");
     assertThat(told(task)).isEqualTo(TaskState.TASK_STATE_RUNNING);
 
@@ -58,7 +57,7 @@ class LostTaskPlannerTest {
   @ParameterizedTest
   @EnumSource(names = {"VOLUME_JOB_TYPE_CHECKPOINT", "VOLUME_JOB_TYPE_BACKUP"})
   void aTaskGoesOnIfItsDaemonHasDiedWhileItsVolumeWasRead(VolumeJobType type) {
-    var task = lose(FeatureLevels.PROGRAM);
+    var task = lose();
     var job =
         VolumeJob.newBuilder()
             .setId("job")
@@ -75,7 +74,7 @@ class LostTaskPlannerTest {
 
   @Test
   void aTaskThatWasReplacedElsewhereIsToldToStop() {
-    var task = lose(FeatureLevels.PROGRAM);
+    var task = lose();
     world.nodes("b").workExcept(each -> each.getNodeId().equals("a"));
     assertThat(told(task)).isEqualTo(TaskState.TASK_STATE_RUNNING);
     world.pass(LostTaskPlanner.YOUTH);
@@ -88,7 +87,7 @@ class LostTaskPlannerTest {
 
   @Test
   void aTaskThatHasDiedWithItsMachineIsReplacedWithoutARestartDelay() {
-    var task = lose(FeatureLevels.PROGRAM);
+    var task = lose();
     var successor = world.slot("web", 1);
 
     world.fail(world.task(task.getId())).nodeState("a", NodeState.NODE_STATE_READY).work();
@@ -107,7 +106,7 @@ class LostTaskPlannerTest {
 
   @Test
   void aTaskIsGivenUpIfItsSuccessorStartsButNeverBecomesHealthy() {
-    var task = lose(FeatureLevels.PROGRAM);
+    var task = lose();
     world.nodes("b").settle();
     var successor = world.slot("web", 1);
     var status = successor.getStatus().toBuilder().setState(TaskState.TASK_STATE_STARTING);
@@ -122,7 +121,7 @@ class LostTaskPlannerTest {
 
   /// Loses the task, and lets its node return while the successor on another node is starting.
   private Task hiccup() {
-    var task = lose(FeatureLevels.PROGRAM);
+    var task = lose();
     world.nodes("b").settle().report(world.slot("web", 1), TaskState.TASK_STATE_STARTING, "");
     world.pass(Duration.ofSeconds(1)).nodeState("a", NodeState.NODE_STATE_READY).settle();
     return task;
@@ -262,22 +261,10 @@ class LostTaskPlannerTest {
 
   @Test
   void aStopFirstUpdateMeanwhileEndsTheStandby() {
-    var task = lose(FeatureLevels.PROGRAM);
+    var task = lose();
 
     world.newArgs("web", "new").settle();
 
     assertThat(told(task)).isEqualTo(TaskState.TASK_STATE_SHUTDOWN);
-  }
-
-  @Test
-  void nothingStandsByWhileAnOlderManagerCouldNotStoreIt() {
-    world.change(
-        ChangeSets.create(
-            World.aNode("old").toBuilder()
-                .clearDescription()
-                .setManagerStatus(ManagerStatus.newBuilder().setRaftId("old"))
-                .build()));
-
-    assertThat(told(lose(0))).isEqualTo(TaskState.TASK_STATE_SHUTDOWN);
   }
 }

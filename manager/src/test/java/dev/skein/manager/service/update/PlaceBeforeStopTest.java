@@ -2,7 +2,6 @@ package dev.skein.manager.service.update;
 
 import static dev.skein.manager.plan.World.replicated;
 import static dev.skein.manager.plan.World.reservations;
-import static dev.skein.model.cluster.FeatureLevels.beyond;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
@@ -326,7 +325,7 @@ class PlaceBeforeStopTest {
 
   @Test
   void aNodeThatCannotStartTasksIsNoPlace() {
-    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
+    world.cluster(5);
     world.nodes("a", "b").create(on("a", replicated("web", 1))).work();
     fillDiskOfA().newArgs("web", "new").settle();
     assertThat(runningVersions()).containsExactly(1L);
@@ -342,7 +341,7 @@ class PlaceBeforeStopTest {
         .addMountsBuilder()
         .setSource("/srv/data")
         .setTarget("/data");
-    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
+    world.cluster(5);
     for (var name : List.of("a", "b")) {
       world.node(
           name,
@@ -359,7 +358,7 @@ class PlaceBeforeStopTest {
 
   @Test
   void anUnhealthyNodeDoesNotBlockTheUpdateOfAReplicaThatIsDown() {
-    world.cluster(5).featureLevel(FeatureLevels.PROGRAM);
+    world.cluster(5);
     world.nodes("a", "b").create(on("a", replicated("web", 1))).work();
     fillDiskOfA().fail(world.slot("web", 1)).settle().newArgs("web", "new").settle();
     assertThat(world.at("web", 2)).hasSize(1);
@@ -444,20 +443,5 @@ class PlaceBeforeStopTest {
     world.nodes("a", "b").label("a", "zone", "2").label("b", "zone", "1").create(spec).work();
     world.nodes("c").label("c", "zone", "2").newArgs("web", "new").work();
     assertThat(world.on("web", "b").getSpecVersion()).isEqualTo(2);
-  }
-
-  @Test
-  void olderManagersGetNoNewFieldsAndTheReplicaStillKeepsRunning() {
-    world.cluster(5).featureLevel(9);
-    world.node("a", node -> node.setDescription(node.getDescriptionBuilder().setFeatureLevel(9)));
-    world.afterEachPlan(state -> {
-      state.tasks().values().forEach(task -> assertThat(beyond(9, task)).isNull());
-      assertThat(beyond(9, world.service("web"))).isNull();
-    });
-    world.create(sized("web", 1, 3)).work().newArgs("web", "new").passWorking(MINUTE);
-    world.fail(world.running("web").getFirst()).passWorking(MINUTE);
-    resize("web", 5);
-    world.passWorking(MINUTE);
-    assertThat(runningVersions()).containsExactly(2L);
   }
 }

@@ -19,8 +19,6 @@ import dev.skein.proto.v1.UpdateStatus;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /// What happens to tasks when a service goes back to an earlier specification.
 class RollbackTest {
@@ -99,14 +97,13 @@ class RollbackTest {
     assertThat(status().getMessageCode()).isEqualTo(UpdateCode.UPDATE_CODE_UNSPECIFIED);
   }
 
-  @ParameterizedTest
-  @CsvSource({"7, UPDATE_CODE_UNSPECIFIED", "8, UPDATE_CODE_AUTOMATIC_ROLLBACK"})
-  void aRollbackKeepsItsCodeWhenItCompletes(int level, UpdateCode code) {
-    world.cluster(5).featureLevel(level).nodes("a").create(web(2, startFirst())).work();
+  @Test
+  void aRollbackKeepsItsCodeWhenItCompletes() {
+    world.cluster(5).nodes("a").create(web(2, startFirst())).work();
     world.newArgs("web", "bad").workExcept(RollbackTest::isNew);
     world.fail(updated().getFirst()).passWorking(Duration.ofMinutes(1));
     assertThat(status().getMessage()).startsWith("rollback completed: update rolled back");
-    assertThat(status().getMessageCode()).isEqualTo(code);
+    assertThat(status().getMessageCode()).isEqualTo(UpdateCode.UPDATE_CODE_AUTOMATIC_ROLLBACK);
   }
 
   @Test

@@ -140,11 +140,4 @@ class DiskWarningsTest {
     assertThat(new ImageReferences(world.state()).of(DIGEST))
         .isEqualTo("the disk in the volume root on node a");
   }
-
-  @Test
-  void anOlderNodeCannotAdopt() throws Rejection {
-    world.node(
-        "z", node -> node.setDescription(node.getDescription().toBuilder().setFeatureLevel(6)));
-    assertThat(said(kept())).contains("is deleted", "older version");
-  }
 }

@@ -8,7 +8,6 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.image.admission.ImageAdmission;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
-import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.cluster.FeatureLevels;
@@ -17,7 +16,6 @@ import dev.skein.model.vm.CpuModels;
 import dev.skein.model.vm.Discs;
 import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.CreateServiceRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.ImageRef;
@@ -93,8 +91,6 @@ class VmRulesTest {
     var disc = " mounts {%s}".formatted(Discs.mount(0, "legacy:1"));
     create(machine("empty", KEPT + disc, "vm {disk_bus: DISK_BUS_SATA}"));
     assertThat(Discs.of(template())).containsExactly(Discs.mount(0, "legacy:1@" + digest));
-    assertThat(NodeRequirements.of(world.service("erp")).featureLevel())
-        .isEqualTo(Feature.FEATURE_PROJECTS_VALUE);
     var removal = new ImageAdmission.Remove(ImageRef.newBuilder().setRef("legacy:1").build());
     assertThatThrownBy(() -> admit(removal)).hasMessageContaining("service erp names it");
 

@@ -22,7 +22,6 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateTokenRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.Principal;

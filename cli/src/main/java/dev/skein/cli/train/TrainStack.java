@@ -4,7 +4,6 @@ import dev.skein.cli.Main;
 import dev.skein.cli.train.FakeDaemon.Answer;
 import dev.skein.cli.train.FakeDaemon.Request;
 import dev.skein.host.file.FileTree;
-import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.RevisionSummary;
 import dev.skein.proto.v1.StackHistory;
@@ -110,10 +109,7 @@ public final class TrainStack {
               StoredImageList.newBuilder()
                   .addImages(StoredImage.newBuilder().setDigest("sha256:" + "a".repeat(64))));
       case "/skein/v1/stacks" ->
-          Train.binary(
-              StackList.newBuilder()
-                  .setDefaultsLevel(KeptDefaults.CURRENT)
-                  .addStacks(StackSummary.getDefaultInstance()));
+          Train.binary(StackList.newBuilder().addStacks(StackSummary.getDefaultInstance()));
       case "/skein/v1/stacks/shop/history" ->
           Train.binary(
               StackHistory.newBuilder().addRevisions(RevisionSummary.getDefaultInstance()));

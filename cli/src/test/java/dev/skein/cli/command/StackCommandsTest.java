@@ -330,45 +330,36 @@ class StackCommandsTest {
     }
   }
 
-  /// An older daemon lists the level 0.
   @ParameterizedTest
   @CsvSource({
-    "6, 8, deploy, --detach,                '',                   true",
-    "6, 8, diff,   --format=json,           '',                   true",
-    "6, 8, diff,   --resolve-image=changed, '',                   false",
-    "6, 8, deploy, --detach,                pull_policy: missing, false",
-    "7, 8, deploy, --detach,                '',                   false",
-    "7, 8, diff,   --format=json,           '',                   false",
-    "7, 8, deploy, --detach,                pull_policy: always,  true",
-    "0, 6, deploy, --detach,                '',                   true",
-    "0, 7, deploy, --detach,                '',                   false"
+    "diff,   --resolve-image=changed, '',                   false",
+    "deploy, --detach,                pull_policy: missing, false",
+    "deploy, --detach,                '',                   false",
+    "diff,   --format=json,           '',                   false",
+    "deploy, --detach,                pull_policy: always,  true"
   })
-  void aMovedTagIsEitherFollowedOrNamed(
-      int listed, int cluster, String command, String flag, String key, boolean follows)
+  void aMovedTagIsEitherFollowedOrNamed(String command, String flag, String key, boolean follows)
       throws IOException {
     Files.writeString(
         project.resolve("compose.yaml"),
         "{name: shop, services: {web: {image: 'web:2', %s}}}".formatted(key));
     var old = runningWithAnOldDigest();
     skein.on("GET /skein/v1/images", "{}");
-    skein.on(STACKS, "{\"Stacks\": [{\"Name\": \"shop\", \"DefaultsLevel\": " + listed + "}]}");
-    skein.on("GET /info", "{\"Swarm\": {\"Cluster\": {\"FeatureLevel\": " + cluster + "}}}");
 
     var result = stack(command, flag);
 
     assertThat(result.code()).as(result.err()).isZero();
     assertThat(skein.body(DEPLOY)).contains(follows ? "web:2@" + DIGEST : old);
-    assertThat(skein.body(DEPLOY).contains("\"DefaultsLevel\":" + listed)).isEqualTo(listed > 0);
     var warning = "web:2 has moved to sha256:aaaaaaaaaaaa, but service shop_web keeps sha256:bbb";
     assertThat(result.err().contains(warning)).as(result.err()).isEqualTo(!follows);
   }
 
-  @ParameterizedTest
-  @CsvSource({"6, 1", "7, 2"})
-  void anOlderStackRestartsAllButItsSetUpStepsAfterExitCodeZero(int level, int runOnce) {
-    skein.on(STACKS, "{\"DefaultsLevel\": " + level + "}");
+  @Test
+  void aStackWithEarlierDefaultsIsDeployedWithTheCurrentOnes() {
+    skein.on(STACKS, "{\"Stacks\": [{\"Name\": \"shop\", \"DefaultsLevel\": 6}]}");
     assertThat(stack("deploy", "-d").code()).isZero();
-    assertThat(skein.body(DEPLOY).split("on-failure", -1)).hasSize(runOnce + 1);
+    assertThat(skein.body(DEPLOY)).contains("\"DefaultsLevel\":7");
+    assertThat(skein.body(DEPLOY).split("on-failure", -1)).hasSize(3);
   }
 
   @ParameterizedTest

@@ -29,7 +29,6 @@ public interface ComposeReader {
 
   /// The stack that a file is meant for.
   ///
-  /// @param defaultsLevel the feature level whose defaults the stack keeps
   /// @param saved what was last pasted, including the values of secrets; empty if there is none
   /// @param secrets all versions of the stack's secrets, with their data
   /// @param isStored whether the cluster has an image of this name
@@ -37,7 +36,6 @@ public interface ComposeReader {
   /// @param digestCall prepares a lookup with the same rights for another thread
   record Target(
       String stack,
-      int defaultsLevel,
       List<ServiceSpec> running,
       PastedText saved,
       List<Config> secrets,

@@ -61,11 +61,10 @@ final class BindConflictCheck {
   }
 
   /// Converts a project so that its relative binds find the volumes that the cluster has.
-  ConvertedStack convert(ComposeProject project, Diagnostics problems, int defaultsLevel)
-      throws IOException {
+  ConvertedStack convert(ComposeProject project, Diagnostics problems) throws IOException {
     var asks = problems.errors().isEmpty() && ConvertedStack.hasRelativeBinds(project);
     var report = asks ? ask(query()) : BindReport.getDefaultInstance();
-    return ConvertedStack.of(project, problems, report, defaultsLevel);
+    return ConvertedStack.of(project, problems, report);
   }
 
   /// Finds out what these shipments would change.

@@ -51,7 +51,7 @@ public final class PastedProject implements ComposeReader {
                   .restore(converted);
       if (converted != null && problems.errors().isEmpty()) {
         request.setContent(pinned(converted.stack(), target, unchanged));
-        request.setDefaultsLevel(target.defaultsLevel());
+        request.setDefaultsLevel(ConvertedStack.DEFAULTS_LEVEL);
         for (var key : converted.project().inactive()) {
           request.addInactive(ConvertedStack.serviceName(target.stack(), key));
         }

@@ -9,7 +9,6 @@ import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ComposeOptions;
 import dev.skein.cli.compose.read.EnvAssignment;
 import dev.skein.common.file.TextFile;
-import dev.skein.proto.v1.BindReport;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.PastedText;
 import dev.skein.proto.v1.StackContent;
@@ -57,8 +56,7 @@ record PastedSource(ComposeReader.Target target, String file, String variables) 
     try {
       var project = ComposeFiles.load(options(), problems);
       if (project != null) {
-        var level = target.defaultsLevel();
-        var stack = ConvertedStack.of(project, problems, BindReport.getDefaultInstance(), level);
+        var stack = ConvertedStack.of(project, problems);
         return problems.errors().isEmpty() ? new Converted(project, stack) : null;
       }
     } catch (Diagnostics.LimitException _) {

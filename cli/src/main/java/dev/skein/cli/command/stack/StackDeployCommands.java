@@ -118,18 +118,10 @@ final class StackDeployCommands {
         ComposeFiles.load(ComposeFlags.options(context, arguments, given, chosen), problems);
     var binds =
         new BindConflictCheck(context, arguments, client, project == null ? "" : project.name());
-    var defaults =
-        project == null || !problems.errors().isEmpty()
-            ? StackDefaults.UNKNOWN
-            : StackDefaults.of(client, project.name());
-    var conversion = project == null ? null : binds.convert(project, problems, defaults.level());
+    var conversion = project == null ? null : binds.convert(project, problems);
     ComposeFlags.report(context, problems);
     var stack = requireNonNull(project).name();
-    var request =
-        NetworkFallback.fitted(
-            defaults.noted(request(arguments, project, requireNonNull(conversion), chosen)),
-            client,
-            context::warn);
+    var request = request(arguments, project, requireNonNull(conversion), chosen);
     if (words.size() == 1 && !arguments.has("compose-file") && !arguments.has("file")) {
       refuseServiceAsStack(client, project, request);
     }
@@ -206,6 +198,7 @@ final class StackDeployCommands {
         DeployStackRequest.newBuilder()
             .setName(stack)
             .setContent(conversion.content())
+            .setDefaultsLevel(ConvertedStack.DEFAULTS_LEVEL)
             .setPrune(arguments.is("prune"))
             .setRollbackOnFailure(arguments.is("rollback-on-failure"));
     project.inactive().forEach(key -> request.addInactive(ConvertedStack.serviceName(stack, key)));

@@ -19,7 +19,6 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.Terminal;
 import dev.skein.cli.progress.Poller;
 import dev.skein.common.time.GoDuration;
-import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.CreatedExec;
@@ -149,7 +148,7 @@ final class StackRunCommand {
     var binds = new BindConflictCheck(context, arguments, client, target.stack());
     // In a stack that follows its tags too, a run takes the image that is deployed.
     var conversion =
-        project == null ? null : binds.convert(project, problems, KeptDefaults.CURRENT);
+        project == null ? null : binds.convert(project, problems);
     if (conversion == null || !problems.errors().isEmpty()) {
       ComposeFlags.report(context, problems);
     }

@@ -6,7 +6,6 @@ import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.image.BindImage;
 import dev.skein.cli.image.BuildSpec;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
-import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.proto.v1.BindReport;
 import dev.skein.proto.v1.StackContent;
 import java.time.Duration;
@@ -33,17 +32,18 @@ public record ConvertedStack(
   /// Stands between a service's name and the number of a step of its `pre_start`.
   public static final String HOOK = "-pre-";
 
+  /// Tells a leader of 0.9.0 that the file was read with the current defaults. Without it, that
+  /// release would apply its earlier defaults to the next deployment of an old stack.
+  public static final int DEFAULTS_LEVEL = 7;
+
   /// Converts a project to the stack of its name. The result is incomplete if `problems` then has
   /// errors.
   public static ConvertedStack of(ComposeProject project, Diagnostics problems) {
-    return of(project, problems, BindReport.getDefaultInstance(), KeptDefaults.CURRENT);
+    return of(project, problems, BindReport.getDefaultInstance());
   }
 
   /// The same for a cluster that may have volumes of the project's relative binds.
-  ///
-  /// @param defaultsLevel the level whose [defaults][KeptDefaults] the stack keeps
-  public static ConvertedStack of(
-      ComposeProject project, Diagnostics problems, BindReport cluster, int defaultsLevel) {
+  public static ConvertedStack of(ComposeProject project, Diagnostics problems, BindReport cluster) {
     var root = ComposeKey.root(project, problems);
     // The number of services is checked first, because some rules compare all pairs of services.
     var services = root.get("services");
@@ -54,8 +54,7 @@ public record ConvertedStack(
               + " services: split the project");
       return new ConvertedStack(StackContent.getDefaultInstance(), List.of(), List.of(), Map.of());
     }
-    return new ProjectConverter(new StackNamespace(project), root, cluster, defaultsLevel)
-        .convert();
+    return new ProjectConverter(new StackNamespace(project), root, cluster).convert();
   }
 
   public static boolean hasRelativeBinds(ComposeProject project) {

@@ -17,7 +17,6 @@ import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateConfig;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /// Maps a service's `deploy`, and the older keys that say the same. `deploy` wins.
 final class DeployKeys {
@@ -29,12 +28,7 @@ final class DeployKeys {
   private DeployKeys() {}
 
   /// @param job whether the service has to complete, whatever its mode says
-  static void map(
-      ComposeKey service,
-      boolean job,
-      ComposeKey services,
-      boolean hasFormerDefaults,
-      ServiceSpec.Builder spec) {
+  static void map(ComposeKey service, boolean job, ComposeKey services, ServiceSpec.Builder spec) {
     var deploy = service.get("deploy");
     spec.setMode(mode(service, job));
     var task = spec.getTaskTemplateBuilder();
@@ -50,9 +44,7 @@ final class DeployKeys {
     } else {
       // A job of Docker's stack files is tried again; a service of Compose is not.
       var once = job && !deploy.get("mode").text().endsWith("-job");
-      var runsOnce =
-          hasFormerDefaults ? isSetUpStep(service, services) : !hasSwarmsDefault(service, services);
-      var mayEnd = !job && runsOnce;
+      var mayEnd = !job && !hasSwarmsDefault(service, services);
       restart(service.get("restart"), once ? "no" : mayEnd ? "on-failure" : "always", task);
     }
     var logging = service.get("logging");
@@ -133,13 +125,6 @@ final class DeployKeys {
         || services.entries().stream()
             .flatMap(each -> each.get("deploy").entries().stream())
             .anyMatch(key -> !key.name().matches("resources|replicas|restart_policy"));
-  }
-
-  /// Before feature level 7, only such a service was not restarted after exit code 0.
-  private static boolean isSetUpStep(ComposeKey service, ComposeKey services) {
-    return service.has("depends_on")
-        && Stream.of("ports", "expose", "healthcheck", SkeinKeys.KEY).noneMatch(service::has)
-        && services.entries().stream().noneMatch(each -> each.has("deploy"));
   }
 
   private static void restart(ComposeKey restart, String otherwise, TaskSpec.Builder task) {

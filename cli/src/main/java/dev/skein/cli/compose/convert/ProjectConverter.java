@@ -3,7 +3,6 @@ package dev.skein.cli.compose.convert;
 import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.option.ContainerOptionTypes;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
-import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.stack.ComposeOnlyFields;
 import dev.skein.model.task.SecretVariables;
@@ -38,13 +37,10 @@ final class ProjectConverter {
   private final RelativeBinds binds;
   private final StackMounts mounts;
   private final ServiceDependencies links;
-  private final boolean hasFormerDefaults;
 
-  ProjectConverter(
-      StackNamespace namespace, ComposeKey root, BindReport cluster, int defaultsLevel) {
+  ProjectConverter(StackNamespace namespace, ComposeKey root, BindReport cluster) {
     this.namespace = namespace;
     this.root = root;
-    hasFormerDefaults = defaultsLevel <= KeptDefaults.FORMER;
     images = new StackBuilds(namespace, root);
     networks = new StackNetworks(namespace, root.get("networks"));
     secrets = new StackFiles(namespace, root.get("secrets"), OfflineSpecCheck.SECRET_BYTES);
@@ -74,7 +70,7 @@ final class ProjectConverter {
           OfflineSpecCheck.problem(each.getSpec()).ifPresent(service::error);
         }
         content.addServices(each);
-        StackBuilds.pullPeriod(service, hasFormerDefaults)
+        StackBuilds.pullPeriod(service)
             .ifPresent(period -> periods.put(each.getSpec().getName(), period));
       }
     });
@@ -130,7 +126,7 @@ final class ProjectConverter {
       spec.getTaskTemplateBuilder().setRuntime(runtime.id());
     }
     var job = links.isAwaited(service) || service.get(SkeinKeys.KEY).get("schedule").isSet();
-    DeployKeys.map(service, job, root.get("services"), hasFormerDefaults, spec);
+    DeployKeys.map(service, job, root.get("services"), spec);
     networks.map(service, spec);
     mounts.map(service, spec);
     if (runtime == RuntimeKind.VM) {

@@ -53,15 +53,11 @@ final class StackBuilds {
   }
 
   /// How long a service keeps the digest of its tag; empty for ever.
-  static Optional<Duration> pullPeriod(ComposeKey service, boolean hasFormerDefaults) {
+  static Optional<Duration> pullPeriod(ComposeKey service) {
     var policy = service.get("pull_policy");
     return switch (policy.text()) {
       case "missing", "never", "build" -> Optional.empty();
-      case "" ->
-          service
-              .get("pull_refresh_after")
-              .read(StackBuilds::period)
-              .or(() -> hasFormerDefaults ? Optional.of(Duration.ZERO) : Optional.empty());
+      case "" -> service.get("pull_refresh_after").read(StackBuilds::period);
       case "always" -> Optional.of(Duration.ZERO);
       case "daily" -> Optional.of(Duration.ofDays(1));
       case "weekly" -> Optional.of(Duration.ofDays(7));

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
 import dev.skein.api.backend.ComposeReader;
-import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.proto.v1.ComposeResult;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DeployStackRequest;
@@ -39,14 +38,12 @@ class PastedProjectTest {
   private final List<String> lookedUp = new ArrayList<>();
   private ComposeResult.Builder result = ComposeResult.newBuilder();
   private String digest = OLD;
-  private int defaultsLevel = KeptDefaults.CURRENT;
 
   private DeployStackRequest read(String file, String variables) {
     result = ComposeResult.newBuilder();
     var target =
         new ComposeReader.Target(
             "shop",
-            defaultsLevel,
             running,
             PastedText.getDefaultInstance(),
             List.of(),
@@ -136,10 +133,9 @@ class PastedProjectTest {
     assertThat(containers(read(file, "")).getFirst().getImage()).endsWith(OLD);
     assertThat(result.getWarningsList()).singleElement().asString().contains("has moved");
 
-    defaultsLevel = KeptDefaults.FORMER;
-    var request = read(file, "");
+    var request = read("services: {web: {image: web, pull_policy: always}}", "");
     assertThat(containers(request).getFirst().getImage()).endsWith(NEW);
-    assertThat(request.getDefaultsLevel()).isEqualTo(KeptDefaults.FORMER);
+    assertThat(request.getDefaultsLevel()).isEqualTo(7);
     assertThat(result.getWarningsList()).isEmpty();
   }
 

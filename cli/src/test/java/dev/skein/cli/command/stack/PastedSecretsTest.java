@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import dev.skein.api.backend.ComposeReader;
-import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.proto.v1.ComposeResult;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;
@@ -40,7 +39,6 @@ class PastedSecretsTest {
   private ComposeReader.Target target() {
     return new ComposeReader.Target(
         "shop",
-        KeptDefaults.CURRENT,
         List.of(),
         saved,
         secrets,

@@ -11,13 +11,11 @@ import dev.skein.api.http.ErrorResponses;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.common.time.Times;
-import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.image.RegistryAuths;
 import dev.skein.proto.v1.ComposeResult;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.Filter;
-import dev.skein.proto.v1.ListStacksRequest;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.PastedCompose;
 import dev.skein.proto.v1.PastedText;
@@ -154,12 +152,9 @@ public record ComposeEndpoints(
     var filter = Filter.newBuilder().setName("label").addValues(Tenant.LABEL + "=" + stack).build();
     var services = control.list(ObjectKind.OBJECT_KIND_SERVICE, List.of(filter), false);
     var state = registry.cluster().newest();
-    var stacks = control.call().listStacks(ListStacksRequest.getDefaultInstance());
-    var level = KeptDefaults.listed(stacks, stack);
     var deadline = clock.instant().plus(LOOKUP_TIME);
     return new ComposeReader.Target(
         stack,
-        level > 0 ? level : KeptDefaults.ofNew(state.cluster()),
         services.getObjectsList().stream().map(each -> each.getService().getSpec()).toList(),
         saved,
         state.objects(Kinds.SECRET).values().stream()

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { href, placeOf } from "../main/web/router";
 import { bytes, command, cpu, sentence, tokenIn } from "../main/web/text/format";
 import { LINE_CHARS_MAX, logReader } from "../main/web/text/logLines";
-import { grouped, stopsRoute, whyUnlisted } from "../main/web/text/problems";
+import { grouped, stopsRoute } from "../main/web/text/problems";
 import { prose, repairParts, repeats, settingOf } from "../main/web/text/prose";
 
 const PREFIX = "2026-01-02T03:04:05.678Z com.docker.swarm.task.id=t,com.docker.swarm.task.name=a%2Cb.1 ";
@@ -147,9 +147,4 @@ test("a route does not fail with one node's proxy", () => {
   const proxy = { Condition: "failing", Kind: "node" };
   assert(!stopsRoute([proxy, { Condition: "degraded", Kind: "route" }]));
   assert(stopsRoute([proxy, { Condition: "failing", Kind: "route" }]));
-});
-
-test("a manager without the route of weak points is called old, and other failures keep their words", () => {
-  assert.match(whyUnlisted({ status: 404, message: "page not found" }), /too old/);
-  assert.equal(whyUnlisted({ status: 404, message: "stack shop not found" }), "Stack shop not found.");
 });

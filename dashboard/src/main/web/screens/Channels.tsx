@@ -114,11 +114,7 @@ function Adding(): VNode {
   const [content, setContent] = useState("alerts");
   const body = { Name: name.trim(), URL: address, Format: format, OutdatedImages: content === WEEKLY };
   const flags = [format && "--format", format, body.OutdatedImages ? "--outdated-images" : undefined];
-  const add = async () => {
-    const added = await call("post", "/skein/v1/alerts/channels", {}, body);
-    const isIgnored = body.OutdatedImages && !added.OutdatedImages;
-    return { Warnings: isIgnored ? ["the channel gets only alerts, because the leader is too old for the list"] : [] };
-  };
+  const add = () => call("post", "/skein/v1/alerts/channels", {}, body).then(() => ({}));
   return (
     <Form
       title="Add a channel"

@@ -11,13 +11,11 @@ import { Refusal } from "../ui/Page";
 import { Choices, useChoice } from "../ui/Table";
 import { Download, SearchForm, type Selection, useSelection } from "./LogSearch";
 
-export const STREAMS_MAX = 16;
 const KEPT_MAX = 20_000;
 const SHOWN_MAX = 1000;
 const NOTICES_MAX = 3;
 const PAINT_MS = 100;
 const RETRY_MS = 2000;
-const NOT_IMPLEMENTED = 501;
 const TAILS = ["200 lines", "2000 lines", "20000 lines"];
 
 interface Log {
@@ -30,15 +28,13 @@ interface Log {
 interface LogsProps {
   kind: "service" | "stack";
   name: string;
-  /** The ids of the services whose present tasks are read if the leader is too old to search. */
-  services: string[];
 }
 
-export function Logs({ kind, name, services }: LogsProps): VNode {
+export function Logs({ kind, name }: LogsProps): VNode {
   const tail = Number.parseInt(useChoice("tail", TAILS), 10);
   const selection = useSelection(kind === "stack" ? { stack: name } : { sources: name });
   const { grep, since, until } = selection;
-  const live = useLog(selection, services, tail);
+  const live = useLog(selection, tail);
   // While the user reads further up, the lines stand still.
   const [held, setHeld] = useState<Log["lines"]>();
   const lines = held ?? live.lines;
@@ -133,8 +129,8 @@ function marked(text: string, search: string): ComponentChildren {
   );
 }
 
-/** After an interruption, the streams begin anew and replace the lines. */
-function useLog(selection: Selection, services: string[], tail: number): Log {
+/** After an interruption, the stream begins anew and replaces the lines. */
+function useLog(selection: Selection, tail: number): Log {
   const [log, setLog] = useState<Log>({ lines: [], notices: [] });
   const [attempt, setAttempt] = useState(0);
   const key = JSON.stringify([selection, tail]);
@@ -176,31 +172,17 @@ function useLog(selection: Selection, services: string[], tail: number): Log {
       }
     };
     const flags = { tail, follow: !selection.until, ...LOG_FORMAT };
-    const readPresent = (): void => {
-      notice(
-        `The Skein version on the leader does not support log search. Showing the current tasks of at most ${STREAMS_MAX} services.`,
-      );
-      for (const id of services) {
-        streams.push(
-          stream("get", "/services/{id}/logs", { id, ...flags }, { data: logReader({ line, notice }), end }),
-        );
-      }
-    };
-    const endSearch = (failure?: Failure): void =>
-      failure?.status === NOT_IMPLEMENTED && !isNarrowed(selection) ? readPresent() : end(failure);
-    const streams = [
-      stream(
-        "get",
-        "/skein/v1/logs",
-        { ...selection, ...flags },
-        { data: logReader({ line, notice }), end: endSearch },
-      ),
-    ];
+    const search = stream(
+      "get",
+      "/skein/v1/logs",
+      { ...selection, ...flags },
+      { data: logReader({ line, notice }), end },
+    );
     return () => {
       clearTimeout(painter);
       clearTimeout(retrier);
-      for (const each of streams) each.cancel();
+      search.cancel();
     };
-  }, [services.join(), key, isConnected, attempt]);
+  }, [key, isConnected, attempt]);
   return log;
 }

@@ -28,7 +28,6 @@ export function Routes(): VNode {
   );
 }
 
-/** An older leader has no such list. */
 function OpenAddresses(): VNode | null {
   const rows = useWatch("/skein/v1/exposure", {}, { everySeconds: 5 }).data?.Addresses ?? [];
   return rows.length === 0 ? null : (

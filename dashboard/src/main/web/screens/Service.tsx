@@ -78,7 +78,7 @@ function Details({
             <Events events={view.Events} limit={10} />
           </Stated.Provider>
         ),
-        logs: () => <Logs services={[service.ID]} kind="service" name={service.Name} />,
+        logs: () => <Logs kind="service" name={service.Name} />,
         ...(service.Machine
           ? {
               console: () => <Terminal service={service} kind="console" />,

@@ -14,7 +14,7 @@ import { WhatIsWrong } from "../ui/Problems";
 import { Age, Status } from "../ui/Status";
 import { Named, Table } from "../ui/Table";
 import { lastLinesOf } from "./LastLines";
-import { Logs, STREAMS_MAX } from "./Logs";
+import { Logs } from "./Logs";
 import { Paste } from "./Paste";
 import { RouteTable } from "./Routes";
 import { ServiceList } from "./Services";
@@ -79,7 +79,7 @@ export function Stack({ name }: { name: string }): VNode {
                 </Stated.Provider>
               ),
               tasks: () => <Tasks of={{ stack: name }} />,
-              logs: () => <StackLogs stack={name} />,
+              logs: () => <Logs kind="stack" name={name} />,
               routes: () => <RouteTable routes={view.Routes} />,
               revisions: () => <Revisions stack={name} revisions={view.Revisions} manages={manages} />,
             }}
@@ -125,15 +125,6 @@ function Step({ state, isOver }: { state: Schema["StackServiceState"]; isOver: b
     <Status condition="degraded" text="unfinished" />
   ) : (
     <Status condition={CONDITIONS[state]} text={state} />
-  );
-}
-
-function StackLogs({ stack }: { stack: string }): VNode {
-  const live = useWatch("/skein/v1/views/services", { stack, sort: "name", limit: STREAMS_MAX });
-  return (
-    <Loaded live={live} isPart>
-      {({ Rows }) => <Logs kind="stack" name={stack} services={Rows.map(({ ID }) => ID)} />}
-    </Loaded>
   );
 }
 

@@ -2,8 +2,7 @@
 import type { VNode } from "preact";
 import { useWatch } from "../api/hooks";
 import type { Schema } from "../api/types";
-import { command, count } from "../text/format";
-import { whyUnlisted } from "../text/problems";
+import { command, count, sentence } from "../text/format";
 import { Subject } from "../ui/Lists";
 import { Card, Command, Empty, Loaded } from "../ui/Page";
 import { Advice } from "../ui/Problems";
@@ -16,7 +15,7 @@ export function WeakPoints({ stack }: { stack: string }): VNode {
   return (
     <Card title="Single points of failure" aside={hasLines && <small>With suggested Compose settings</small>}>
       {live.failure && !live.data ? (
-        <Empty>{whyUnlisted(live.failure)}</Empty>
+        <Empty>{sentence(live.failure.message)}</Empty>
       ) : (
         <Loaded live={live} isPart>
           {(points) => <Findings stack={stack} points={points} />}

@@ -1,5 +1,4 @@
 // Orders the one list of problems for the page.
-import { sentence } from "./format";
 
 interface Linked {
   ID?: string;
@@ -32,9 +31,3 @@ export function grouped<P extends Linked>(problems: P[]): { cause: P; consequenc
 export function stopsRoute(problems: { Condition?: string; Kind?: string }[]): boolean {
   return problems.some(({ Condition, Kind }) => Condition === "failing" && Kind !== "node");
 }
-
-/** Why a stack's screen has no weak points to show. A manager of an older release does not know their route. */
-export const whyUnlisted = ({ status, message }: { status: number; message: string }): string =>
-  status === 404 && message === "page not found"
-    ? "The Skein version on this manager is too old to list weak points."
-    : sentence(message);

@@ -98,7 +98,7 @@ public final class ApiServer implements AutoCloseable {
         "false",
         "Ostype",
         "linux",
-        // Tells a client that its token counts, which older daemons ignore.
+        // The client of 0.9.0 refuses to use a token without it.
         "X-Skein-Tokens",
         "true",
         "Server",

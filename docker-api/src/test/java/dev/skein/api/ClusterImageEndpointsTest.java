@@ -337,13 +337,7 @@ class ClusterImageEndpointsTest {
   }
 
   @Test
-  void aWorkerAndAClusterWithAnOlderManagerSayWhatIsNeeded() throws IOException {
-    var older = new InMemoryStore();
-    addNode(older, "m2", "m2", 5);
-    var cluster = Cluster.newBuilder().setId("c1").setFeatureLevel(5).build();
-    older.commit(ChangeSets.of(Instant.EPOCH, ChangeSets.create(cluster)));
-    api.node.store = older;
-    assertThat(missing("layer")).contains("update skein on m2");
+  void aWorkerSaysWhatIsNeeded() throws IOException {
     api.node.becomeWorker();
     assertThat(missing("layer")).contains("run this command on a manager");
   }

@@ -1,11 +1,9 @@
 package dev.skein.api;
 
-import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.state.ChangeSets;
 import java.io.IOException;
@@ -79,19 +77,6 @@ class ExecTargetsTest {
     foreign.putRegistryAuths("ghcr.io", RegistryAuth.newBuilder().setUsername("ci").build());
     commit(ChangeSets.update(foreign.build()));
     assertThat(exec(EXEC, "ghcr.io/acme/pay")).contains("login of others");
-  }
-
-  @Test
-  void anOlderNodeOrManagerNeverGetsTheCommand() throws Exception {
-    var node = requireNonNull(cluster.store.state().node(FakeNode.ID)).toBuilder();
-    node.getDescriptionBuilder().setFeatureLevel(Feature.FEATURE_ORCHESTRATION_VALUE);
-    commit(ChangeSets.update(node.build()));
-    assertThat(exec(EXEC, "busybox")).contains("is too old for --image: update skein on it");
-
-    var swarm = requireNonNull(cluster.store.state().cluster()).toBuilder();
-    commit(ChangeSets.update(swarm.setFeatureLevel(Feature.FEATURE_ORCHESTRATION_VALUE).build()));
-    assertThat(exec(EXEC, "busybox")).contains("a manager is too old for --image");
-    assertThat(exec(EXEC, "")).contains(ACCEPTED);
   }
 
   private void keepHostname(String stack, String hostname) {

@@ -11,13 +11,8 @@ import dev.skein.api.operation.AccessLevel;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.proto.v1.AuditRecord;
-import dev.skein.proto.v1.Cluster;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.UserRole;
-import dev.skein.state.ChangeSets;
-import dev.skein.state.InMemoryStore;
 import java.io.IOException;
-import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
@@ -128,26 +123,10 @@ class OperationsTest {
   }
 
   @Test
-  void aLeaderWithoutStacksIsNamedAsTheCause() throws Exception {
+  void aLeaderWithoutTheRpcIsNamedAsTheCause() throws Exception {
     var answer = client.request("POST", "/skein/v1/stacks/shop/deploy", "{}");
     assertThat(answer.status()).isEqualTo(501);
-    assertThat(answer.message()).startsWith("the leader runs an older version");
-  }
-
-  @Test
-  void aLeaderWithoutRebootsIsNamedAsTheCause() throws Exception {
-    var answer = client.request("POST", "/skein/v1/swarm/reboot", "{\"All\":true}");
-    assertThat(answer.status()).isEqualTo(501);
-    assertThat(answer.message()).contains("older version, which can't reboot nodes");
-  }
-
-  @Test
-  void aLeaderWithoutRoutesIsNamedAsTheCause() throws Exception {
-    for (var path : List.of("/skein/v1/routes", "/skein/v1/routes/ca")) {
-      var answer = client.get(path);
-      assertThat(answer.status()).isEqualTo(501);
-      assertThat(answer.message()).contains("older version, which has no routes");
-    }
+    assertThat(answer.message()).contains("the leader may run an older release", "swarm upgrade");
   }
 
   @Test
@@ -168,21 +147,6 @@ class OperationsTest {
             "service.exec web [Program=sh]",
             "exec.start web [Program=sh]",
             "repository.create nas []");
-  }
-
-  @ParameterizedTest
-  @CsvSource({"FEATURE_OPERATIONS, true", "FEATURE_MACHINES, false"})
-  void onlyAClusterWithAnOlderManagerGetsItsCountsFilledInBeforeAdmission(
-      Feature level, boolean filled) throws Exception {
-    var store = new InMemoryStore();
-    var cluster = Cluster.newBuilder().setId("c1").setFeatureLevel(level.getNumber());
-    store.commit(ChangeSets.of(Instant.EPOCH, ChangeSets.create(cluster.build())));
-    api.node.replica = store.state();
-
-    var created = client.request("POST", "/services/create", SPEC.formatted("web")).json();
-
-    var spec = api.control.spec(created.getAsJsonObject().get("ID").getAsString());
-    assertThat(spec.getMode().getReplicated().hasReplicas()).isEqualTo(filled);
   }
 
   @Test

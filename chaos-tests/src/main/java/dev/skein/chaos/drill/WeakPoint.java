@@ -5,7 +5,6 @@ import dev.skein.chaos.experiment.FaultCost.Fix;
 import dev.skein.chaos.lab.ChaosCluster;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
-import dev.skein.cli.framework.FailureException;
 import java.io.IOException;
 import java.util.List;
 
@@ -27,9 +26,7 @@ public record WeakPoint(
   /// The stack's weak points now, the most serious first.
   public static List<WeakPoint> of(ChaosCluster cluster, String stack) throws IOException {
     var target = RequestTarget.of("/skein/v1/stacks", stack).path("/weak-points").toString();
-    return FailureException.ifUnknownRoute(
-            "This daemon is too old for `skein chaos drill`: upgrade the cluster.",
-            () -> cluster.list(target))
+    return cluster.list(target)
         .asList()
         .stream()
         .map(WeakPoint::of)
@@ -37,19 +34,13 @@ public record WeakPoint(
   }
 
   static WeakPoint of(JsonElement json) {
-    var service = Json.text(json, "Service");
-    var compose = Json.texts(json, "Compose");
-    var isUnchecked = Json.at(json, "Condition") == null && !compose.isEmpty();
     return new WeakPoint(
         Json.text(json, "Kind"),
-        service,
+        Json.text(json, "Service"),
         Json.text(json, "Text"),
-        compose,
+        Json.texts(json, "Compose"),
         Json.text(json, "Advice"),
-        isUnchecked
-            ? "Safe only if it suits the software of %s, which the managers are too old to check."
-                .formatted(service)
-            : Json.text(json, "Condition"));
+        Json.text(json, "Condition"));
   }
 
   /// The same weak point with a further condition, which may be empty.

@@ -6,7 +6,6 @@ import static dev.skein.chaos.drill.DrillFault.TASK_KILL;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.Gson;
-import com.google.gson.JsonParser;
 import dev.skein.chaos.experiment.CostTable;
 import dev.skein.chaos.experiment.ExperimentRecord;
 import dev.skein.chaos.experiment.ExperimentRecord.Outcome;
@@ -279,14 +278,6 @@ final class DrillCheckTest {
     assertThat(ReportPage.of(run)).contains("Safe only if &lt;idle&gt;.</b></p><pre>cron: 2");
     assertThat(DrillPreview.weakPoints("shop", WEAK))
         .contains("    fix if safe: cron: 2\n  Safe only if <idle>.\n", "mend: replicas: 2");
-  }
-
-  @Test
-  void noLineOfAnOlderManagerPassesForUnconditional() {
-    var old = JsonParser.parseString("{Service: web, Compose: ['replicas: 2']}").getAsJsonObject();
-    assertThat(WeakPoint.of(old).condition()).contains("too old");
-    old.addProperty("Condition", "");
-    assertThat(WeakPoint.of(old).condition()).isEmpty();
   }
 
   @Test

@@ -4,7 +4,7 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonNull;
 import dev.skein.cli.format.Json;
-import dev.skein.model.code.ReleasedSentences;
+import dev.skein.model.cluster.VersionSkew;
 import java.io.IOException;
 import java.util.Optional;
 import java.util.Set;
@@ -12,21 +12,18 @@ import java.util.Set;
 /// The daemon answered with an error.
 public final class ApiException extends IOException {
   private final int status;
-  private final String unknownField;
   private final transient JsonArray losses;
 
   /// @param status HTTP status code, 400 and up
   /// @param message the daemon's message
   public ApiException(int status, String message) {
-    this(status, message, "", new JsonArray());
+    this(status, message, new JsonArray());
   }
 
-  /// @param unknownField the field that the answer names beside the code `unknown-field`, or ""
   /// @param losses those that the answer names beside the code `unaccepted-losses`
-  private ApiException(int status, String message, String unknownField, JsonArray losses) {
+  private ApiException(int status, String message, JsonArray losses) {
     super(message);
     this.status = status;
-    this.unknownField = unknownField;
     this.losses = losses;
   }
 
@@ -42,9 +39,11 @@ public final class ApiException extends IOException {
     if (message.isEmpty()) {
       message = body.isBlank() ? "HTTP status " + status : body.strip();
     }
-    String field =
-        Json.text(error, "code").equals("unknown-field") ? Json.text(error, "field") : "";
-    return new ApiException(status, message, field, Json.array(error, "review.Losses"));
+    if ((status == 404 && message.equals("page not found"))
+        || Json.text(error, "code").equals("unknown-field")) {
+      message = VersionSkew.explainUnknown(message, "daemon");
+    }
+    return new ApiException(status, message, Json.array(error, "review.Losses"));
   }
 
   JsonArray losses() {
@@ -59,18 +58,6 @@ public final class ApiException extends IOException {
   /// Whether the object has changed since the version that the request names.
   public boolean isOutOfSequence() {
     return String.valueOf(getMessage()).contains("update out of sequence");
-  }
-
-  /// Returns whether the daemon is too old to know this field of the request's JSON.
-  public boolean isUnknownField(String path) {
-    return unknownField.isEmpty()
-        ? ReleasedSentences.refusesField(String.valueOf(getMessage()), path)
-        : unknownField.equals(path);
-  }
-
-  /// Returns whether the daemon is too old to have the request's route.
-  public boolean isUnknownRoute() {
-    return status == 404 && "page not found".equals(getMessage());
   }
 
   /// Returns a request's result; empty if the daemon answers "not found".

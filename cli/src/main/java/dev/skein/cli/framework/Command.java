@@ -1,6 +1,5 @@
 package dev.skein.cli.framework;
 
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -54,23 +53,6 @@ public sealed interface Command {
   @FunctionalInterface
   interface ClientAction {
     int run(CommandContext context, Arguments arguments, EngineClient client) throws IOException;
-
-    /// Names the cause if the daemon or its leader does not know the feature.
-    static ClientAction needing(String feature, ClientAction action) {
-      return (context, arguments, client) -> {
-        try {
-          return action.run(context, arguments, client);
-        } catch (ApiException e) {
-          if (String.valueOf(e.getMessage())
-              .matches("page not found|Method not found: .*|cannot \\w+ objects of kind .*")) {
-            throw new FailureException(
-                "This daemon or the leader is too old for %s: upgrade the cluster."
-                    .formatted(feature));
-          }
-          throw e;
-        }
-      };
-    }
   }
 
   /// Executes a command.

@@ -1,6 +1,5 @@
 package dev.skein.cli.framework;
 
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LossConsent;
 import java.io.BufferedReader;
@@ -8,7 +7,6 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import java.util.Set;
 
 /// Asks before a command removes many things.
 public final class Confirmation {
@@ -27,12 +25,6 @@ public final class Confirmation {
   static void ofLosses(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     if (arguments.is("strict")) {
-      // An older daemon or leader would ignore the request's header. It lacks this list too.
-      if (ApiException.unless(Set.of(404, 501), () -> client.object("/skein/v1/exposure"))
-          .isEmpty()) {
-        throw new FailureException(
-            "This daemon or the leader is too old for --strict: upgrade the cluster.");
-      }
       client.require(
           new LossConsent(losses -> {
             losses.forEach(context::warn);

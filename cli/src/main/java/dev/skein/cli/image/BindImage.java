@@ -11,9 +11,8 @@ import org.jspecify.annotations.Nullable;
 /// @param tag the image's name in the cluster
 /// @param source an absolute path. A plain image holds a directory's content at its root, and a
 ///   file under the name [#FILE].
-/// @param keepsModes false for older nodes, where only modes make files readable for a task's user
 /// @param seeding set if the image is a seed with a manifest
-public record BindImage(String tag, Path source, boolean keepsModes, @Nullable Seeding seeding) {
+public record BindImage(String tag, Path source, @Nullable Seeding seeding) {
   public static final String FILE = "file";
 
   /// The manifest that a seed brings to its volume.
@@ -31,6 +30,6 @@ public record BindImage(String tag, Path source, boolean keepsModes, @Nullable S
 
   /// A plain image.
   public BindImage(String tag, Path source) {
-    this(tag, source, true, null);
+    this(tag, source, null);
   }
 }

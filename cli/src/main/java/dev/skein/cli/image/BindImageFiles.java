@@ -204,11 +204,9 @@ public final class BindImageFiles {
   String inputs(UserCache cache) throws IOException {
     var inputs = new InputDigest(cache);
     var form = new ArrayList<String>();
-    if (bind.keepsModes()) {
-      form.add(Sha256.hex(manifest.build().toByteArray()));
-      for (var file : files) {
-        form.add(owner(file).toString());
-      }
+    form.add(Sha256.hex(manifest.build().toByteArray()));
+    for (var file : files) {
+      form.add(owner(file).toString());
     }
     inputs.add("shipment", form);
     inputs.addFiles("shipment\n" + bind.source(), files);
@@ -245,12 +243,12 @@ public final class BindImageFiles {
       var owner = owner(file);
       tar.ownedBy(owner.uid, owner.gid);
       if (file.isDirectory()) {
-        tar.directory(name, mode(file));
+        tar.directory(name, file.mode() & PERMISSIONS);
       } else if (file.isLink()) {
         tar.link(name, file.linkTarget());
       } else {
         try {
-          tar.file(name, mode(file), file.size(), () -> Files.newInputStream(file.path()));
+          tar.file(name, file.mode() & PERMISSIONS, file.size(), () -> Files.newInputStream(file.path()));
         } catch (IOException e) {
           if (e instanceof FileSystemException || Files.size(file.path()) == file.size()) {
             throw e;
@@ -266,21 +264,11 @@ public final class BindImageFiles {
 
   /// The owner matters only if others can't read the file. Other files are the same everywhere.
   private Owner owner(SourceFile file) throws IOException {
-    if (!bind.keepsModes() || !SeedManifests.isPrivate(file.mode())) {
+    if (!SeedManifests.isPrivate(file.mode())) {
       return new Owner(0, 0);
     }
     return new Owner(
         (int) Files.getAttribute(file.path(), "unix:uid"),
         (int) Files.getAttribute(file.path(), "unix:gid"));
-  }
-
-  /// On older nodes the files belong to root, so everybody may read and run what the developer may.
-  private int mode(SourceFile file) {
-    if (bind.keepsModes()) {
-      return file.mode() & PERMISSIONS;
-    }
-    var owner = file.mode() & 0700;
-    var shared = (owner >> 6 & 05) | (file.mode() & 02);
-    return owner | shared << 3 | shared | (file.mode() & 01000);
   }
 }

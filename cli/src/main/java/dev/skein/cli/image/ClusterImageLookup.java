@@ -8,8 +8,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.stream.Gatherers;
 
-/// Asks for particular cluster images, because the list of all grows with every deployment. An
-/// older daemon ignores the question and lists all, so callers must check what they get.
+/// Asks for particular cluster images, because the list of all grows with every deployment.
 public final class ClusterImageLookup {
   /// Keeps the request line below the daemon's limit.
   private static final int TAGS_AT_ONCE = 32;

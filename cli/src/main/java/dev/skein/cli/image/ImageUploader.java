@@ -123,7 +123,6 @@ public final class ImageUploader {
       throws IOException {
     var request =
         CommitImageRequest.newBuilder().setDigest(digest).addAllTags(tags).setBuildInputs(inputs);
-    // An older daemon ignores an unknown parameter, but would refuse an unknown field.
     var route = "/skein/v1/images" + (forDeployment ? "?deployment=1" : "");
     var image =
         client.patiently(

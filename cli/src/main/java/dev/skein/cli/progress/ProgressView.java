@@ -2,7 +2,6 @@ package dev.skein.cli.progress;
 
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.model.service.ConvergenceRules;
 import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.SlotProgress;
@@ -62,7 +61,7 @@ final class ProgressView {
     for (int i = 0; i < progress.getSlotsCount(); i++) {
       SlotProgress slot = progress.getSlots(i);
       boolean troubled = !slot.getProblem().isEmpty();
-      if (context.terminal() ? count <= ConvergenceRules.SLOTS_MAX : troubled) {
+      if (context.terminal() ? count <= progress.getSlotsCount() : troubled) {
         lines.add((i + 1) + "/" + count + ": " + (troubled ? slot.getProblem() : bar(slot)));
       }
     }

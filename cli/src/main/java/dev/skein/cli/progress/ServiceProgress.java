@@ -1,6 +1,5 @@
 package dev.skein.cli.progress;
 
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
@@ -13,7 +12,6 @@ import dev.skein.proto.v1.SlotProgress;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
@@ -61,7 +59,7 @@ public final class ServiceProgress {
           long now = context.nanoTime();
           long observed = now - Objects.requireNonNullElse(verifyingSince.get(), now);
           request.setObserved(Times.proto(Duration.ofNanos(observed)));
-          return ask(client, request.build(), now - firstAt < SECOND_NANOS);
+          return ask(client, request.build());
         };
     var poller =
         Poller.armed(context, WAIT_MS * MS_NANOS, ask)
@@ -138,9 +136,8 @@ public final class ServiceProgress {
     return false;
   }
 
-  private static ServiceConvergence ask(
-      EngineClient client, ConvergenceRequest request, boolean justChanged) throws IOException {
-
+  private static ServiceConvergence ask(EngineClient client, ConvergenceRequest request)
+      throws IOException {
     RequestTarget query =
         RequestTarget.of("/skein/v1/services", request.getRef()).path("/convergence");
     query.with("observedMs", Times.duration(request.getObserved()).toMillis());
@@ -148,12 +145,6 @@ public final class ServiceProgress {
     if (request.hasAfterRun()) {
       query.with("afterRun", request.getAfterRun());
     }
-    // An older daemon lacks the route, and an older leader the call.
-    var answer =
-        ApiException.unless(
-            Set.of(404, 501), () -> client.get(query, ServiceConvergence.getDefaultInstance()));
-    return answer.isPresent()
-        ? answer.get()
-        : LocalConvergence.convergence(client, request, justChanged);
+    return client.get(query, ServiceConvergence.getDefaultInstance());
   }
 }

@@ -160,43 +160,4 @@ class AttachedCommandTest {
                 """,
                 ""));
   }
-
-  @Test
-  void withAnOlderDaemonTheExplanationSaysWhenAllTasksRun() {
-    answer(
-        EXPLAIN,
-        "{'AsDesired':false,'Slots':[{'State':'running','Sentence':'web.2 is old.'}]}",
-        "{'AsDesired':true}");
-    assertThat(update())
-        .isEqualTo(
-            new Result(
-                0,
-                """
-                web
-                overall progress: 1 out of 2 tasks
-                1/2: web.2 is old.
-                overall progress: 2 out of 2 tasks
-                verify: Waiting 1 second to verify that tasks are stable...
-                verify: Service s1 converged
-                """,
-                ""));
-  }
-
-  @Test
-  void withAnOlderLeaderFailuresAreFailures() {
-    answer(CONVERGENCE, "501");
-    String ended =
-        "{'Settled':true,'WantedTasks':2,'AchievedTasks':1,'Slots':[{'State':'failed','Sentence':'why'}]}";
-    answer(EXPLAIN, ended, ended, "{'AsDesired':true}");
-    assertThat(update().code()).as("the update replaces the failed task").isZero();
-
-    answer(EXPLAIN, ended);
-    assertThat(update().err()).isEqualTo("service failed: 1 out of 2 tasks ended for good: why\n");
-
-    answer("GET /services/s1", "{'UpdateStatus':{'State':'paused','Message':'why'}}");
-    assertThat(update().err()).isEqualTo("service update paused: why\n");
-
-    answer("GET /services/s1", "{'Spec':{'Mode':{'ReplicatedJob':{}}}}");
-    assertThat(update().err()).isEqualTo("job failed: 1 of 2 tasks did not complete: why\n");
-  }
 }

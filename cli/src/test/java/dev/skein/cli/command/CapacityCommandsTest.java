@@ -185,12 +185,4 @@ class CapacityCommandsTest {
     assertThat(skein.run("swarm", "consolidate", "--by", "usage", "--apply").out())
         .contains("Keep w3 on", "No machine may be switched off.");
   }
-
-  @Test
-  void anOlderDaemonIsNamedAsTheCause() throws IOException {
-    try (var old = new CommandLineFixture()) {
-      assertThat(old.run("capacity").err()).contains("too old");
-      assertThat(old.run("swarm", "consolidate", "--by", "usage").err()).contains("too old");
-    }
-  }
 }

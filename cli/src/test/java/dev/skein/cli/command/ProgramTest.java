@@ -168,7 +168,7 @@ class ProgramTest {
         .isEqualTo(
             """
             Error response from daemon: this would result in a loss of quorum
-            Error response from daemon: page not found
+            Error response from daemon: node n3 not found
             """);
     assertThat(result.out())
         .isEqualTo("Manager n4 demoted in the swarm.\nManager n1 demoted in the swarm.\n");
@@ -587,24 +587,6 @@ class ProgramTest {
         .isEqualTo("web.1@node-1    | k=v hello\n");
     assertThat(skein.run("service", "logs", "--no-resolve", "web").out())
         .isEqualTo("s1.1.t1@n1    | hello\n");
-  }
-
-  @Test
-  void anOlderDaemonGivesThePresentLogsSinceATimeAndSearchesNothing() {
-    skein
-        .on("GET /services/web", SERVICE)
-        .on(
-            "GET /services/s1abcdefghijklmnop/logs",
-            () -> Answer.stream("x", frame(1, "hello\n").getBytes(StandardCharsets.ISO_8859_1)));
-    Result since = skein.run("service", "logs", "--raw", "--since", "5m", "web");
-    assertThat(since.code()).isZero();
-    assertThat(since.out()).isEqualTo("hello\n");
-    assertThat(since.err()).contains("too old to find the logs of former tasks");
-    assertThat(skein.requestLines().getLast()).contains("mnop/logs?", "since=");
-
-    Result grep = skein.run("service", "logs", "--grep", "x", "web");
-    assertThat(grep.code()).isEqualTo(1);
-    assertThat(grep.err()).contains("too old for --grep");
   }
 
   @Test

@@ -74,12 +74,4 @@ class RouteCommandsTest {
       assertThat(skein.run("route", "maintenance", "--off", "a.test").err()).isEmpty();
     }
   }
-
-  @Test
-  void anOlderDaemonIsNamedAsTheCause() throws IOException {
-    try (var skein = new CommandLineFixture()) {
-      assertThat(skein.run("route", "ls").err()).contains("too old for `skein route`");
-      assertThat(skein.run("route", "ca").err()).contains("too old for `skein route`");
-    }
-  }
 }

@@ -10,7 +10,6 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,7 +21,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 class StackCommandsTest {
   private static final String STACKS = "GET /skein/v1/stacks";
@@ -118,31 +116,6 @@ class StackCommandsTest {
     assertThat(skein.body(DEPLOY)).contains("\"web:2@" + DIGEST + "\"");
   }
 
-  @ParameterizedTest
-  @ValueSource(
-      strings = {
-        "{\"message\": \"other words\", \"code\": \"unknown-field\", \"field\": \"NAME\"}",
-        "{\"message\": \"unknown field NAME: leave it out or check its spelling\"}"
-      })
-  void aDeploymentKnowsWhichFieldTheDaemonLacks(String refusal) throws IOException {
-    Files.writeString(
-        project.resolve("compose.yaml"),
-        "  debug: {image: tools, profiles: [debug]}\n",
-        StandardOpenOption.APPEND);
-    inTurn(
-        DEPLOY,
-        Answer.json(400, refusal.replace("NAME", "ExpiresAfter")),
-        Answer.json(400, refusal.replace("NAME", "Colour")),
-        Answer.json(400, refusal.replace("NAME", "Inactive")),
-        Answer.json(200, BEGUN));
-    inTurn(STATUS + 2, status(2, "deployed", "done", ""));
-
-    assertThat(stack("deploy").err()).contains("too old");
-    assertThat(stack("deploy").err()).contains("Error response from daemon");
-    var result = stack("deploy");
-    assertThat(result.code()).as(result.err()).isZero();
-  }
-
   @Test
   void aFailureShowsItsReasonTheLogAndTheRollback() {
     var failure = "\"Message\": \"web exits\", \"FailedTaskID\": \"t1\", \"RollbackRevision\": 3,";
@@ -210,10 +183,8 @@ class StackCommandsTest {
     Files.writeString(
         project.resolve("compose.yaml"),
         "{name: shop, services: {web: {image: a, volumes: ['./data:/data']}}}");
-    // This daemon has no operation for binds, as an older one.
-    assertThat(stack("deploy", "-d").err())
-        .contains("the cluster runs an older version")
-        .hasLineCount(1);
+    skein.on("POST /skein/v1/stacks/shop/binds", "{}");
+    assertThat(stack("deploy", "-d").err()).isEmpty();
 
     skein.on(DEPLOY, BEGUN.replace("update", "create"));
     assertThat(stack("diff").err()).doesNotContain("Kept in volumes");
@@ -401,10 +372,14 @@ class StackCommandsTest {
   }
 
   @Test
-  void anOlderDaemonIsNamedAsTheCause() {
-    assertThat(skein.run("stack", "ls").err()).contains("too old for `skein stack`");
-    assertThat(skein.run("image", "ls", "--cluster").err()).contains("too old for --cluster");
-    assertThat(skein.run("image", "prune", "--cluster", "-f").err())
-        .contains("too old for --cluster");
+  void anUnknownRouteOrFieldNamesTheLikelyCauseAndTheRemedy() {
+    var advice =
+        "; the daemon may run an older release that lacks this feature: upgrade the cluster with"
+            + " \"skein swarm upgrade\"";
+    assertThat(skein.run("stack", "ls").err()).contains("page not found" + advice);
+
+    var refusal = "{\"message\": \"unknown field A\", \"code\": \"unknown-field\"}";
+    inTurn(DEPLOY, Answer.json(400, refusal));
+    assertThat(stack("deploy").err()).contains("unknown field A" + advice);
   }
 }

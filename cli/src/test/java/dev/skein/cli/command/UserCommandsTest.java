@@ -90,15 +90,4 @@ class UserCommandsTest {
       assertThat(skein.requestLines()).isEmpty();
     }
   }
-
-  @Test
-  void anOlderDaemonIsNamedAsTheCause() throws IOException {
-    try (var skein = new CommandLineFixture()) {
-      assertThat(skein.run("user", "ls").err()).contains("too old for users");
-      skein.refuse("GET /skein/v1/tokens", 400, "cannot list objects of kind 13");
-      assertThat(skein.run("token", "ls").err()).contains("too old for users");
-      skein.refuse("POST /skein/v1/tokens", 501, "Method not found: skein.v1.Tokens/Create");
-      assertThat(skein.run("token", "create", "ci").err()).contains("too old for users");
-    }
-  }
 }

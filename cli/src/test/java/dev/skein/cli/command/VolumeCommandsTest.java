@@ -201,14 +201,6 @@ class VolumeCommandsTest {
   }
 
   @Test
-  void anOlderDaemonIsNamedAsTheCause() throws IOException {
-    try (var skein = new CommandLineFixture()) {
-      assertThat(skein.run(words("volume ls --cluster")).err()).contains("too old");
-      assertThat(skein.run(words("volume move data --to w2")).err()).contains("too old");
-    }
-  }
-
-  @Test
   void aNodeThatIsForgottenRetiresNothing() throws IOException {
     var done =
         """

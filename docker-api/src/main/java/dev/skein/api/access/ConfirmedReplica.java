@@ -6,11 +6,9 @@ import dev.skein.api.http.ApiException;
 import dev.skein.api.http.ErrorResponses;
 import dev.skein.proto.v1.TokensGrpc;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Kinds;
 import io.grpc.Channel;
 import io.grpc.Context;
 import io.grpc.Deadline;
-import io.grpc.Status;
 import io.grpc.StatusException;
 import java.time.Duration;
 import java.time.Instant;
@@ -87,11 +85,7 @@ final class ConfirmedReplica {
       var stub = TokensGrpc.newBlockingV2Stub(leader).withDeadline(deadline);
       index = stub.getIndex(Empty.getDefaultInstance()).getIndex();
     } catch (StatusException e) {
-      // An older leader would take every caller for an admin, but its cluster has no tokens.
-      var isOlder = e.getStatus().getCode() == Status.Code.UNIMPLEMENTED;
-      return isOlder && state().objects(Kinds.TOKEN).size() == 0
-          ? null
-          : ErrorResponses.message(e.getStatus());
+      return ErrorResponses.message(e.getStatus());
     }
     if (!node.awaitReplica(deadline, Duration.ofMillis(10), () -> state().index() >= index)) {
       return "it lags behind the leader";

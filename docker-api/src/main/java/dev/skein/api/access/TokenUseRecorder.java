@@ -3,8 +3,6 @@ package dev.skein.api.access;
 import com.google.protobuf.Empty;
 import dev.skein.common.time.Times;
 import dev.skein.model.access.Principals;
-import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Token;
 import dev.skein.proto.v1.TokensGrpc;
@@ -47,7 +45,6 @@ final class TokenUseRecorder {
     var age = Duration.between(Times.instant(token.getLastUsedAt()), now).abs();
     if (Tokens.isUseTracked(token)
         && age.compareTo(PERIOD) >= 0
-        && FeatureLevels.level(state.cluster()) >= Feature.FEATURE_HOUSEKEEPING_VALUE
         && mayCall(token.getId(), now)) {
       Thread.ofVirtual().name("token-use").start(() -> send(holder));
     }

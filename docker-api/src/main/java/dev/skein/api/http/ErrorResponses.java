@@ -1,6 +1,7 @@
 package dev.skein.api.http;
 
 import com.google.gson.JsonObject;
+import dev.skein.model.cluster.VersionSkew;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.StatusRuntimeException;
@@ -58,6 +59,7 @@ public final class ErrorResponses {
       case DEADLINE_EXCEEDED ->
           "the swarm's managers did not answer in time. It's possible that too few managers are"
               + " online. Make sure more than half of the managers are online.";
+      case UNIMPLEMENTED -> VersionSkew.explainUnknown(described(status), "leader");
       default -> described(status);
     };
   }

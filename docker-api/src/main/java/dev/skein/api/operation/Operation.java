@@ -2,12 +2,8 @@ package dev.skein.api.operation;
 
 import com.google.protobuf.Empty;
 import com.google.protobuf.Message;
-import dev.skein.api.http.ApiException;
-import io.grpc.Status;
-import io.grpc.StatusException;
 import java.util.List;
 import java.util.Set;
-import java.util.stream.Stream;
 
 /// An entry of the API's table. Routing, the access check, the audit log and the OpenAPI document
 /// all follow from it.
@@ -28,30 +24,6 @@ public record Operation<Q extends Message, A>(
   @FunctionalInterface
   public interface Action<Q extends Message> {
     void run(ApiRequest<Q> request) throws Exception;
-  }
-
-  /// Returns this operation with a 501 that says why a leader of an older version can't serve it.
-  ///
-  /// @param advice completes "the leader runs an older version, which …"
-  public Operation<Q, A> needsNewLeader(String advice) {
-    return new Operation<>(
-        declaration,
-        reply,
-        request -> {
-          try {
-            return handler.handle(request);
-          } catch (StatusException failure) {
-            if (failure.getStatus().getCode() != Status.Code.UNIMPLEMENTED) {
-              throw failure;
-            }
-            throw new ApiException(501, "the leader runs an older version, which " + advice);
-          }
-        });
-  }
-
-  /// Returns the operations, each with [#needsNewLeader].
-  public static List<Operation<?, ?>> needNewLeader(String advice, Operation<?, ?>... operations) {
-    return Stream.of(operations).<Operation<?, ?>>map(each -> each.needsNewLeader(advice)).toList();
   }
 
   /// Begins to declare an operation.

@@ -54,7 +54,7 @@ public final class TokenCommands {
         .examples(
             "skein token create alice",
             "skein token create ci --expires 365d --description pipeline")
-        .calls(UserCommands.explained(TokenCommands::issue));
+        .calls(TokenCommands::issue);
   }
 
   /// Reads the value of `--expires`; zero for `never`.
@@ -89,7 +89,7 @@ public final class TokenCommands {
         .flags(ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples("skein token ls", "skein token ls --format '{{.User}} {{.ExpiresAt}}'")
         .readOnly()
-        .calls(UserCommands.explained(TokenCommands::list));
+        .calls(TokenCommands::list);
   }
 
   private static int list(CommandContext context, Arguments arguments, EngineClient client)

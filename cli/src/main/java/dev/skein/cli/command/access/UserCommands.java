@@ -6,7 +6,6 @@ import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
@@ -93,7 +92,7 @@ public final class UserCommands {
         .examples(
             "skein user create alice --role viewer",
             "skein user create ci --role deployer --stack shop --share network:database")
-        .calls(explained(UserCommands::add));
+        .calls(UserCommands::add);
   }
 
   private static int add(CommandContext context, Arguments arguments, EngineClient client)
@@ -120,7 +119,7 @@ public final class UserCommands {
         .flags(ListingFlags.FILTER, ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples("skein user ls")
         .readOnly()
-        .calls(explained(UserCommands::list));
+        .calls(UserCommands::list);
   }
 
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
@@ -172,7 +171,7 @@ public final class UserCommands {
         .naming(NAMING)
         .examples("skein user update ci --stack-add blog --share-rm network:database")
         .calls(
-            explained((context, arguments, client) -> {
+            (context, arguments, client) -> {
               var name = arguments.name(0);
               if (arguments.otherThan(Set.of()) == null) {
                 throw new UsageException("say what to change, for example with --role");
@@ -180,7 +179,7 @@ public final class UserCommands {
               var _ = client.change(() -> replace(client, name, arguments));
               context.println(name);
               return ExitCode.SUCCESS;
-            }));
+            });
   }
 
   private static Empty replace(EngineClient client, String name, Arguments arguments)
@@ -270,7 +269,7 @@ public final class UserCommands {
         .flags(ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only the name"))
         .examples("skein user whoami", "skein user whoami --format '{{.Role}}'")
         .calls(
-            explained((context, arguments, client) -> {
+            (context, arguments, client) -> {
               var me = client.get("/skein/v1/whoami", Principal.getDefaultInstance());
               var listing =
                   new Listing<Principal>("Name")
@@ -282,11 +281,7 @@ public final class UserCommands {
                       .optionalColumn("Person", Principal::getPerson)
                       .optionalColumn("Hosts", each -> String.join(",", each.getRouteHostsList()));
               return ListingFlags.print(context, arguments, listing.addAll(List.of(me)));
-            }));
-  }
-
-  static ClientAction explained(ClientAction action) {
-    return ClientAction.needing("users", action);
+            });
   }
 
   private static UserRole role(Arguments arguments) {

@@ -4,7 +4,6 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
@@ -75,7 +74,7 @@ final class ChannelCommands {
             "skein alert channel add chat - < webhook.txt",
             "skein alert channel add ops"
                 + " 'smtp://localhost?from=skein@example.com&to=ops@example.com'")
-        .calls(ClientAction.needing("alerts", ChannelCommands::create));
+        .calls(ChannelCommands::create);
   }
 
   private static int create(CommandContext context, Arguments arguments, EngineClient client)
@@ -97,11 +96,6 @@ final class ChannelCommands {
     context.println(
         "Channel %1$s sends %2$s to %3$s. Try it with \"skein alert test %1$s\"."
             .formatted(name, HumanUnits.word(added.getFormat()), added.getReceiver()));
-    if (request.getOutdatedImages() && !added.getOutdatedImages()) {
-      throw new FailureException(
-          "The channel gets only alerts, because the leader is too old for --outdated-images:"
-              + " upgrade the cluster, then remove the channel and add it again.");
-    }
     return ExitCode.SUCCESS;
   }
 
@@ -118,7 +112,7 @@ final class ChannelCommands {
         .flags(ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples("skein alert channel ls")
         .readOnly()
-        .calls(ClientAction.needing("alerts", ChannelCommands::list));
+        .calls(ChannelCommands::list);
   }
 
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
@@ -161,14 +155,12 @@ final class ChannelCommands {
         .naming(NAMING)
         .examples("skein alert channel rm chat")
         .calls(
-            ClientAction.needing(
-                "alerts",
-                (context, arguments, client) -> {
+            (context, arguments, client) -> {
                   for (var name : arguments.positional()) {
                     requireName(name);
                   }
                   return ForEachArgument.removing(PATH).run(context, arguments, client);
-                }));
+                });
   }
 
   static Leaf test() {
@@ -178,7 +170,7 @@ final class ChannelCommands {
                 + " channels. The exit code is 1 if a delivery fails.")
         .naming(NAMING)
         .examples("skein alert test", "skein alert test chat")
-        .calls(ClientAction.needing("alerts", ChannelCommands::send));
+        .calls(ChannelCommands::send);
   }
 
   private static int send(CommandContext context, Arguments arguments, EngineClient client)

@@ -3,7 +3,6 @@ package dev.skein.cli.command.alert;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
@@ -40,7 +39,7 @@ final class MuteCommands {
             "skein alert mute w1 --for 30m",
             "skein alert mute two-managers --for 3650d")
         .simpleChange()
-        .calls(ClientAction.needing("alerts", MuteCommands::begin));
+        .calls(MuteCommands::begin);
   }
 
   private static int begin(CommandContext context, Arguments arguments, EngineClient client)
@@ -66,7 +65,7 @@ final class MuteCommands {
             "Unmute SUBJECT. Omit SUBJECT to remove the mute that covers all problems.")
         .examples("skein alert unmute", "skein alert unmute w1")
         .simpleChange()
-        .calls(ClientAction.needing("alerts", MuteCommands::end));
+        .calls(MuteCommands::end);
   }
 
   private static int end(CommandContext context, Arguments arguments, EngineClient client)
@@ -82,7 +81,7 @@ final class MuteCommands {
         .flags(ListingFlags.FORMAT)
         .examples("skein alert mutes")
         .readOnly()
-        .calls(ClientAction.needing("alerts", MuteCommands::list));
+        .calls(MuteCommands::list);
   }
 
   private static int list(CommandContext context, Arguments arguments, EngineClient client)

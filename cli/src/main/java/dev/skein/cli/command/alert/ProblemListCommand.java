@@ -7,7 +7,6 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.common.text.UserText;
 import dev.skein.proto.v1.Problem;
@@ -33,9 +32,7 @@ final class ProblemListCommand {
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var list =
-        FailureException.ifUnknownRoute(
-            "This daemon is too old for `skein alert`: upgrade the cluster.",
-            () -> client.get("/skein/v1/problems", ProblemList.getDefaultInstance()));
+        client.get("/skein/v1/problems", ProblemList.getDefaultInstance());
     if (arguments.text("format") != null || arguments.is("quiet")) {
       var _ = ListingFlags.print(context, arguments, listing(list));
     } else if (list.getTotal() == 0) {

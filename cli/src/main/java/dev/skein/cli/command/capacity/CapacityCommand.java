@@ -4,7 +4,6 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
@@ -50,7 +49,7 @@ public final class CapacityCommand {
             "skein capacity --range 7d --format csv",
             "skein capacity --nodes --format csv",
             "skein capacity --apply web db")
-        .calls(ClientAction.needing("capacity", CapacityCommand::run));
+        .calls(CapacityCommand::run);
   }
 
   static RequestTarget query(String path, Arguments arguments) {

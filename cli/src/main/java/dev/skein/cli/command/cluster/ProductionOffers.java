@@ -19,7 +19,6 @@ import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Repository;
 import java.io.Console;
@@ -109,15 +108,13 @@ public final class ProductionOffers {
     }
     if (offersAutopilot
         && !spec.getOrchestration().getAutopilot()
-        && cluster.getFeatureLevel() >= Feature.FEATURE_MEANINGS_VALUE
         && client.list("/nodes", Node.getDefaultInstance()).size() > 1) {
       propose(
           "The autopilot spreads replicas again after a failure, and replaces a dead manager.",
           console -> confirms(console, "Switch it on?") && swarmUpdate("--autopilot"),
           "swarm update --autopilot");
     }
-    if (!spec.getTaskFirewall().getEnabled()
-        && cluster.getFeatureLevel() >= Feature.FEATURE_OWNERS_VALUE) {
+    if (!spec.getTaskFirewall().getEnabled()) {
       propose(
           "The task firewall blocks containers and VMs from cloud metadata and from replicas'"
               + " internal ports. Services that use them, such as those with cloud credentials or"
@@ -126,8 +123,7 @@ public final class ProductionOffers {
               confirms(console, "Enable the task firewall?") && swarmUpdate("--task-firewall"),
           "swarm update --task-firewall");
     }
-    if (spec.getImageRetention() == 0
-        && cluster.getFeatureLevel() >= Feature.FEATURE_HOUSEKEEPING_VALUE) {
+    if (spec.getImageRetention() == 0) {
       propose(
           "Each image that a deployment builds stays on two nodes for as long as it has a tag."
               + " Image retention keeps the 10 newest unused tags of each repository, and removes"

@@ -4,7 +4,6 @@ import dev.skein.cli.client.DaemonAddress;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.stack.StackArgument;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
@@ -49,7 +48,7 @@ public final class CopyCommand {
             "skein cp ./pg/. volume:shop_db:/",
             "skein cp web.2:/etc/nginx .",
             "skein cp volume:shop_db:/ - > db.tar")
-        .calls(ClientAction.needing("copying files", CopyCommand::run));
+        .calls(CopyCommand::run);
   }
 
   /// The request for an argument that names a task or a volume; null for a local path.

@@ -5,7 +5,6 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.stack.StackArgument;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
@@ -54,7 +53,7 @@ public final class VmExportCommand {
                 "checkpoint", "string", "Export this checkpoint instead of the current disks"),
             Flag.bool("force", "Overwrite an existing file"))
         .examples("skein vm export erp erp.ova", "skein vm export erp.2 erp.qcow2 --checkpoint old")
-        .calls(ClientAction.needing("the export of machines", VmExportCommand::run));
+        .calls(VmExportCommand::run);
   }
 
   private static int run(CommandContext context, Arguments arguments, EngineClient client)

@@ -8,7 +8,6 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.progress.Poller;
 import dev.skein.proto.v1.Diagnosis;
@@ -117,10 +116,6 @@ public final class DoctorCommand {
 
   /// The daemon's findings.
   static List<Finding> ask(EngineClient client) throws IOException {
-    return ApiException.unlessMissing(
-            () -> client.get("/skein/v1/doctor", Diagnosis.getDefaultInstance()))
-        .orElseThrow(() ->
-            new FailureException("The daemon is too old for this command: upgrade or restart it."))
-        .getFindingsList();
+    return client.get("/skein/v1/doctor", Diagnosis.getDefaultInstance()).getFindingsList();
   }
 }

@@ -161,7 +161,7 @@ public final class NetworkDoctorCommand {
             : Optional.of(Json.text(capability, "Reason"));
       }
     }
-    return Optional.of("its daemon is too old");
+    return Optional.of("it has not reported whether it supports overlay networks");
   }
 
   private void fail(String check, String detail) {

@@ -1,12 +1,10 @@
 package dev.skein.cli.command.image;
 
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.proto.v1.StoredImage;
@@ -38,7 +36,7 @@ final class ClusterImageListing {
                 "PUSHED",
                 row -> HumanUnits.ago(row.image().getCreatedAt(), context.now()));
     StoredImageList all =
-        ofNewDaemon(() -> client.get("/skein/v1/images", StoredImageList.getDefaultInstance()));
+        client.get("/skein/v1/images", StoredImageList.getDefaultInstance());
     for (StoredImage image : all.getImagesList()) {
       for (String name : image.getTagsCount() == 0 ? List.of("<none>") : image.getTagsList()) {
         if (arguments.positional().stream().allMatch(asked -> matches(name, asked))) {
@@ -47,13 +45,6 @@ final class ClusterImageListing {
       }
     }
     return ListingFlags.print(context, arguments, listing);
-  }
-
-  /// The answer of a route that older daemons lack.
-  static <T> T ofNewDaemon(EngineClient.Change<T> request) throws IOException {
-    return ApiException.unlessMissing(request)
-        .orElseThrow(
-            () -> new FailureException("The daemon is too old for --cluster: upgrade it."));
   }
 
   private static boolean matches(String name, String asked) {

@@ -257,9 +257,7 @@ public final class ImageCommands {
       Map<String, List<String>> filters = ListingFlags.of(arguments);
       filters.putIfAbsent("dangling", List.of(Boolean.toString(!all)));
       String route = cluster ? "/skein/v1/images/prune" : "/images/prune";
-      EngineClient.Change<JsonElement> request =
-          () -> client.post(RequestTarget.of(route).filters(filters).toString(), null);
-      JsonElement removed = cluster ? ClusterImageListing.ofNewDaemon(request) : request.attempt();
+      JsonElement removed = client.post(RequestTarget.of(route).filters(filters).toString(), null);
       printSteps(context, Json.array(removed, "ImagesDeleted"));
       context.println(
           "Total reclaimed space: " + HumanUnits.bytes(Json.number(removed, "SpaceReclaimed", 0)));

@@ -6,7 +6,6 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.common.text.UserText;
 import dev.skein.model.image.OutdatedImageText;
@@ -36,9 +35,7 @@ final class OutdatedCommand {
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var list =
-        FailureException.ifUnknownRoute(
-            "This daemon is too old for `skein image outdated`: upgrade the cluster.",
-            () -> client.get("/skein/v1/images/outdated", OutdatedImageList.getDefaultInstance()));
+        client.get("/skein/v1/images/outdated", OutdatedImageList.getDefaultInstance());
     var rows = list.getServicesList();
     var format = arguments.text("format", "table");
     if (format.isEmpty() || format.equals("table")) {

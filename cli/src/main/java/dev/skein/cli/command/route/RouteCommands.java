@@ -1,6 +1,5 @@
 package dev.skein.cli.command.route;
 
-import com.google.protobuf.Message;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.service.RouteMaintenanceCommand;
 import dev.skein.cli.format.HumanUnits;
@@ -11,7 +10,6 @@ import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
-import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.proto.v1.Problem;
@@ -84,14 +82,13 @@ public final class RouteCommands {
   }
 
   static List<RouteSummary> routes(EngineClient client) throws IOException {
-    return get(client, PATH, RouteList.getDefaultInstance()).getRoutesList();
+    return client.get(PATH, RouteList.getDefaultInstance()).getRoutesList();
   }
 
   private static String address(RouteSummary route) {
     return route.getHost() + route.getPath();
   }
 
-  /// An older leader names no guards, so the cell stays empty for a route without one.
   private static String guard(RouteSummary route) {
     return String.join(", ", route.getGuardsList());
   }
@@ -136,16 +133,9 @@ public final class RouteCommands {
         .examples("skein route ca > skein-routes.crt")
         .readOnly()
         .calls((context, _, client) -> {
-          var root = get(client, PATH + "/ca", RouteRoot.getDefaultInstance());
+          var root = client.get(PATH + "/ca", RouteRoot.getDefaultInstance());
           context.out().print(root.getCertificate());
           return ExitCode.SUCCESS;
         });
-  }
-
-  private static <M extends Message> M get(EngineClient client, String target, M prototype)
-      throws IOException {
-    return FailureException.ifUnknownRoute(
-        "This daemon is too old for `skein route`: upgrade the cluster.",
-        () -> client.get(target, prototype));
   }
 }

@@ -5,7 +5,6 @@ import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
-import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.proto.v1.Exposure;
@@ -31,9 +30,7 @@ final class RoutePublicCommand {
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var exposure =
-        FailureException.ifUnknownRoute(
-            "This daemon is too old for `skein route public`: upgrade the cluster.",
-            () -> client.get("/skein/v1/exposure", Exposure.getDefaultInstance()));
+        client.get("/skein/v1/exposure", Exposure.getDefaultInstance());
     var listing =
         new Listing<OpenAddress>("Address")
             .column("Address", OpenAddress::getAddress)

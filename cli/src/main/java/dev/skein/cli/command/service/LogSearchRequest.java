@@ -21,7 +21,6 @@ import java.util.stream.Stream;
 public record LogSearchRequest(String stack, List<String> sources) {
 
   private static final int NOT_FOUND = 404;
-  private static final int NOT_IMPLEMENTED = 501;
 
   /// Prints the logs.
   ///
@@ -56,23 +55,12 @@ public record LogSearchRequest(String stack, List<String> sources) {
       ServiceLogsCommand.print(context, arguments, query(context, arguments));
       return ExitCode.SUCCESS;
     } catch (ApiException e) {
-      var tooOld = e.isUnknownRoute() || e.status() == NOT_IMPLEMENTED;
-      if (absent != null && (tooOld || e.status() == NOT_FOUND)) {
+      if (absent != null && e.status() == NOT_FOUND) {
         // After its first clause, the answer names the nodes that were not searched.
-        var nodes = tooOld ? "" : String.valueOf(e.getMessage()).replaceFirst("^[^;]*", "");
+        var nodes = String.valueOf(e.getMessage()).replaceFirst("^[^;]*", "");
         throw new FailureException(absent.getMessage() + nodes);
       }
-      if (!tooOld) {
-        throw e;
-      }
-      if (needed) {
-        throw new FailureException(
-            "this manager or the leader is too old for --grep, --until and --all: upgrade the"
-                + " cluster");
-      }
-      arguments.warn("this manager or the leader is too old to find the logs of former tasks");
-      ServiceLogsCommand.print(context, arguments, paths);
-      return ExitCode.SUCCESS;
+      throw e;
     }
   }
 

@@ -9,7 +9,6 @@ import dev.skein.cli.format.Csv;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
@@ -121,8 +120,7 @@ public final class RebalanceCommands {
             throw new UsageException("--dry-run and --apply do not go together");
           }
           if (ConsolidateByUsage.isChosen(arguments)) {
-            return ClientAction.needing("plans by usage", ConsolidateByUsage::run)
-                .run(context, arguments, client);
+            return ConsolidateByUsage.run(context, arguments, client);
           }
           RequestTarget query = RequestTarget.of("/skein/v1/swarm/consolidate");
           return run(context, arguments, client, query, !arguments.is("apply"));

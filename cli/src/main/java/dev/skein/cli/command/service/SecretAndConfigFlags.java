@@ -65,9 +65,7 @@ public final class SecretAndConfigFlags {
       JsonArray variables = new JsonArray();
       references.forEach(each -> (variable(each).isEmpty() ? files : variables).add(each));
       Json.set(spec, CONTAINER + HumanUnits.capital(noun) + "s", files);
-      // An older daemon doesn't know the field.
-      if (noun.equals("secret")
-          && !(variables.isEmpty() && Json.array(spec, VARIABLES).isEmpty())) {
+      if (noun.equals("secret")) {
         Json.set(spec, VARIABLES, variables);
       }
     }

@@ -3,7 +3,6 @@ package dev.skein.cli.command.service;
 import static dev.skein.cli.command.service.ServiceSpecEdit.CONTAINER;
 
 import com.google.gson.JsonObject;
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
@@ -143,19 +142,8 @@ public final class ServiceUpdateCommand {
       RequestTarget update,
       JsonObject spec)
       throws IOException {
-    List<String> told = List.of();
-    try {
-      told =
-          Json.texts(
-              client.post(
-                  "/skein/v1" + update.toString().replaceFirst("/update\\?.*", "/preview"), spec),
-              "Warnings");
-    } catch (ApiException e) {
-      // An older daemon lacks the route, and an older leader the call. They warn afterwards.
-      if (e.status() != 404 && e.status() != 501) {
-        throw e;
-      }
-    }
+    String preview = "/skein/v1" + update.toString().replaceFirst("/update\\?.*", "/preview");
+    List<String> told = Json.texts(client.post(preview, spec), "Warnings");
     Confirmation.warnFirst(context, arguments, told);
     if (!arguments.is("strict")) {
       client.told(told);

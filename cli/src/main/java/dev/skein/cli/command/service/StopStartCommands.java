@@ -3,7 +3,6 @@ package dev.skein.cli.command.service;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
@@ -48,9 +47,7 @@ public final class StopStartCommands {
         .naming(Naming.SERVICES)
         .examples("skein service " + verb + " web")
         .calls(
-            ClientAction.needing(
-                "`service " + verb + "`",
-                (context, arguments, client) -> {
+            (context, arguments, client) -> {
                   var request = StopStartRequest.newBuilder().setRerun(true).build();
                   warnOfStop(context, List.of(verb));
                   var code = ExitCode.SUCCESS;
@@ -64,7 +61,7 @@ public final class StopStartCommands {
                     }
                   }
                   return code;
-                }));
+                });
   }
 
   /// Says what the tasks lose, if one of the operations is `stop`.

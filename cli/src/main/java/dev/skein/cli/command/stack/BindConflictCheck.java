@@ -227,14 +227,7 @@ final class BindConflictCheck {
   }
 
   private BindReport ask(BindQuery.Builder query) throws IOException {
-    try {
-      var target = StackLookup.query(stack, "binds").toString();
-      return client.post(target, query.build(), BindReport.getDefaultInstance());
-    } catch (ApiException e) {
-      if (e.status() == 501 || e.isUnknownRoute()) {
-        return BindReport.newBuilder().setOutdated("the cluster runs an older version").build();
-      }
-      throw e;
-    }
+    var target = StackLookup.query(stack, "binds").toString();
+    return client.post(target, query.build(), BindReport.getDefaultInstance());
   }
 }

@@ -162,7 +162,7 @@ final class DeploymentImagePinner {
     }
     var rule =
         when.equals("policy") ? kept : new DigestKeepPolicy(running, Map.of(), context.now());
-    var stored = StackLookup.call(() -> ClusterImageLookup.find(client, names, List.of()));
+    var stored = ClusterImageLookup.find(client, names, List.of());
     var pushed =
         stored.getImagesList().stream()
             .flatMap(each -> each.getTagsList().stream())

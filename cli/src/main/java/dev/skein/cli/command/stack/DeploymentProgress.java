@@ -254,7 +254,6 @@ final class DeploymentProgress {
         tryPrintLog(task);
       }
     }
-    // An older leader names only this task.
     if (!failed.getFailedTaskId().isEmpty() && !tasks.contains(failed.getFailedTaskId())) {
       tryPrintLog(failed.getFailedTaskId());
     }

@@ -4,7 +4,6 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.service.StopStartCommands;
 import dev.skein.cli.command.task.ExecCommand;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
@@ -51,9 +50,7 @@ final class StackControlCommands {
             "skein stack " + name + " web",
             "skein stack " + name + " shop web db")
         .calls(
-            ClientAction.needing(
-                "`stack " + name + "`",
-                (context, arguments, client) -> run(context, arguments, client, operations)));
+            (context, arguments, client) -> run(context, arguments, client, operations));
   }
 
   private static int run(
@@ -86,7 +83,7 @@ final class StackControlCommands {
     return ExitCode.SUCCESS;
   }
 
-  /// Returns false if the cluster is too old to start the services again by itself.
+  /// Returns false if the leader has no capacity to start the services again automatically.
   private static boolean leaderRestarts(
       CommandContext context, EngineClient client, String stack, StopStartRequest request)
       throws IOException {

@@ -2,7 +2,6 @@ package dev.skein.cli.command.stack;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.UnknownOutcomeException;
@@ -41,9 +40,6 @@ final class StackDeployCommands {
   private static final int ATTEMPTS = 3;
 
   private static final int CHECKPOINT_DAYS = 7;
-
-  private static final String TOO_OLD_TO_EXPIRE =
-      "This daemon or the leader is too old for --expires: upgrade the cluster.";
 
   private static final List<Flag> FLAGS =
       List.of(
@@ -151,12 +147,9 @@ final class StackDeployCommands {
       DeploymentImagePinner images,
       BindConflictCheck binds)
       throws IOException {
-    if (images.needPublishing() || request.hasExpiresAfter() || request.hasCheckpointKeep()) {
+    if (images.needPublishing()) {
       // A build takes long, and moves a tag: first let the leader find the request's errors.
-      var tried = send(client, images.unpublished().setDryRun(true));
-      if (request.hasExpiresAfter() && !tried.hasExpiresAt()) {
-        throw new FailureException(TOO_OLD_TO_EXPIRE);
-      }
+      var _ = send(client, images.unpublished().setDryRun(true));
     }
     var published = images.published();
     binds.announce(published);
@@ -268,20 +261,11 @@ final class StackDeployCommands {
     var target = StackLookup.query(request.getName(), "deploy").toString();
     for (var attempt = 1; ; attempt++) {
       try {
-        return StackLookup.change(client, target, request.build(), request.hasCheckpointKeep());
+        return StackLookup.change(client, target, request.build());
       } catch (UnknownOutcomeException e) {
         if (attempt == ATTEMPTS) {
           throw e;
         }
-      } catch (ApiException e) {
-        if (e.isUnknownField("ExpiresAfter") || e.isUnknownField("ExpireVolumes")) {
-          throw new FailureException(TOO_OLD_TO_EXPIRE);
-        }
-        // An older daemon refuses the field, and names no orphans.
-        if (request.getInactiveCount() == 0 || !e.isUnknownField("Inactive")) {
-          throw e;
-        }
-        request.clearInactive();
       }
     }
   }

@@ -34,7 +34,7 @@ final class StackHistoryCommands {
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var target = StackLookup.query(StackLookup.name(context, arguments), "history").toString();
-    var history = StackLookup.call(() -> client.get(target, StackHistory.getDefaultInstance()));
+    var history = client.get(target, StackHistory.getDefaultInstance());
     var listing =
         new Listing<RevisionSummary>("Revision")
             .column("Revision", RevisionSummary::getRevision)
@@ -101,7 +101,7 @@ final class StackHistoryCommands {
     if (!request.getCheckpoint()) {
       binds.previewRollback(request.getRevision());
     } else if (!request.getDryRun()) {
-      var tried = StackLookup.change(client, target, request.clone().setDryRun(true).build(), true);
+      var tried = StackLookup.change(client, target, request.clone().setDryRun(true).build());
       told = tried.getWarningsList();
       Confirmation.warnFirst(context, arguments, told);
       request.setRevision(tried.getRestores());
@@ -110,7 +110,7 @@ final class StackHistoryCommands {
     if (!request.getDryRun()) {
       binds.announceRollback(request.getRevision());
     }
-    var answer = StackLookup.change(client, target, request.build(), request.getCheckpoint());
+    var answer = StackLookup.change(client, target, request.build());
     var news = answer.getWarningsList().stream().filter(Predicate.not(told::contains)).toList();
     answer = answer.toBuilder().clearWarnings().addAllWarnings(news).build();
     return request.getDryRun()

@@ -32,7 +32,7 @@ final class StackListCommands {
 
   private static int listStacks(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    var list = StackLookup.call(() -> client.get(StackLookup.PATH, StackList.getDefaultInstance()));
+    var list = client.get(StackLookup.PATH, StackList.getDefaultInstance());
     var listing =
         new Listing<StackSummary>("Name")
             .column("Name", StackSummary::getName)

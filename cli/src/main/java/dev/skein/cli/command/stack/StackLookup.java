@@ -84,22 +84,8 @@ final class StackLookup {
   }
 
   /// Asks for a deployment or a rollback.
-  ///
-  /// @param checkpoint whether the request has one. An older leader ignores it, so send a dry run
-  ///   first
-  static DeployStackResponse change(
-      EngineClient client, String target, Message request, boolean checkpoint) throws IOException {
-    var answer = call(() -> client.post(target, request, DeployStackResponse.getDefaultInstance()));
-    if (checkpoint && !answer.getCheckpoint()) {
-      throw new FailureException("The leader is too old for --checkpoint: upgrade the cluster.");
-    }
-    return answer;
-  }
-
-  /// Makes a call, and explains the answer of a daemon or a leader that knows no stacks.
-  static <T> T call(EngineClient.Change<T> call) throws IOException {
-    return FailureException.ifUnknownRoute(
-        "This daemon is too old for `skein stack`: upgrade the cluster, or use `docker stack`.",
-        call);
+  static DeployStackResponse change(EngineClient client, String target, Message request)
+      throws IOException {
+    return client.post(target, request, DeployStackResponse.getDefaultInstance());
   }
 }

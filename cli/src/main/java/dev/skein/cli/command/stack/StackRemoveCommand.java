@@ -6,7 +6,6 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Confirmation;
-import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.cli.progress.Poller;
@@ -54,14 +53,8 @@ final class StackRemoveCommand {
               var target =
                   RequestTarget.of(StackLookup.PATH, stack)
                       .withAny("volumes", volumes ? true : null);
-              var answer = StackLookup.call(() -> client.delete(target.toString()));
+              var answer = client.delete(target.toString());
               context.warnOf(answer);
-              if (volumes && !answer.getAsJsonObject().has("ExpiresAt")) {
-                throw new FailureException(
-                    stack
-                        + " is removed, but its volumes stay: the cluster is too old for"
-                        + " --volumes");
-              }
               context.announce(UserText.oneLine(stack));
               removed.add(stack);
             });

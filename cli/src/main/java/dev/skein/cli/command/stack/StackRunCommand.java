@@ -9,7 +9,6 @@ import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ShortForms;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
@@ -89,7 +88,7 @@ final class StackRunCommand {
         .optionsFirst()
         .naming(Naming.PROJECT)
         .examples("skein stack run migrate", "skein stack run -e DEBUG=1 web ./manage.py shell")
-        .calls(ClientAction.needing("`stack run`", StackRunCommand::run));
+        .calls(StackRunCommand::run);
   }
 
   static boolean hasInput(Arguments arguments) {

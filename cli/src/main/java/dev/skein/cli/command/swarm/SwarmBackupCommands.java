@@ -7,7 +7,6 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.command.access.TokenCommands;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
@@ -59,11 +58,7 @@ final class SwarmBackupCommands {
             "skein swarm backup swarm.backup",
             "skein swarm backup --passphrase-file /root/passphrase swarm.backup",
             "skein swarm backup --repository cloud")
-        .calls(BackupFile.TIMEOUT_SECONDS, ofNewDaemon(SwarmBackupCommands::runBackup));
-  }
-
-  private static ClientAction ofNewDaemon(ClientAction action) {
-    return ClientAction.needing("these backups of the swarm", action);
+        .calls(BackupFile.TIMEOUT_SECONDS, SwarmBackupCommands::runBackup);
   }
 
   /// Whether the command is for a repository rather than a file.
@@ -174,7 +169,7 @@ final class SwarmBackupCommands {
                 + " --keys-file keys",
             "skein swarm restore --advertise-addr 192.168.99.100 swarm.backup",
             "skein swarm restore --drop-nodes swarm.backup")
-        .calls(BackupFile.TIMEOUT_SECONDS, ofNewDaemon(SwarmBackupCommands::runRestore));
+        .calls(BackupFile.TIMEOUT_SECONDS, SwarmBackupCommands::runRestore);
   }
 
   private static int runRestore(CommandContext context, Arguments arguments, EngineClient client)

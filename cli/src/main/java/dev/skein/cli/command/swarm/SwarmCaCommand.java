@@ -92,8 +92,8 @@ final class SwarmCaCommand {
       for (JsonElement node : client.list("/nodes")) {
         boolean down = Json.text(node, "Status.State").equals("down");
         String roots = Json.text(node, "Description.TLSInfo.TrustRoot");
-        // After the rotation, a node that is down has its new certificate. Older programs report
-        // no roots.
+        // After the rotation, a node that is down has its new certificate. A node that has not
+        // connected yet has no roots.
         if ((rotating || (!down && !roots.isEmpty()))
             && !roots.equals(Json.text(swarm, "TLSInfo.TrustRoot"))) {
           behind.add(

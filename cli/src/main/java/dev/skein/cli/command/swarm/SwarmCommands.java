@@ -398,7 +398,7 @@ public final class SwarmCommands {
                   .formatted(String.join(", ", user.getReplicasList()), user.getVolume()))
           .toList();
     } catch (ApiException e) {
-      // A node must be able to leave without managers, and an older daemon lacks the route.
+      // A node must be able to leave without managers.
       return e.status() == 503
           ? List.of(
               "no manager can say which replicas need this node's volumes; such replicas wait until"

@@ -2,7 +2,6 @@ package dev.skein.cli.command.task;
 
 import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.LogFrames;
 import dev.skein.cli.client.RequestTarget;
@@ -109,22 +108,14 @@ public final class ExecCommand {
     if (arguments.has("image") && image.isEmpty()) {
       throw new FailureException("--image needs the name of an image, such as busybox");
     }
-    try {
-      return run(
-          context,
-          arguments,
-          words.getFirst(),
-          command,
-          image,
-          arguments.is("tty"),
-          arguments.is("interactive"));
-    } catch (ApiException e) {
-      // An older daemon refuses the field as one of Docker's.
-      if (!image.isEmpty() && String.valueOf(e.getMessage()).contains("Image is not supported")) {
-        throw new FailureException("This daemon is too old for --image: upgrade the cluster.");
-      }
-      throw e;
-    }
+    return run(
+        context,
+        arguments,
+        words.getFirst(),
+        command,
+        image,
+        arguments.is("tty"),
+        arguments.is("interactive"));
   }
 
   /// Runs a command in a task with the [#FLAGS], and returns its exit code.

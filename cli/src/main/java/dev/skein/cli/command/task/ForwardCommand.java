@@ -1,6 +1,5 @@
 package dev.skein.cli.command.task;
 
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.framework.Arguments;
@@ -83,16 +82,8 @@ public final class ForwardCommand {
   private EngineClient.Duplex connect(EngineClient client) throws IOException {
     var config = ExecConfig.newBuilder().setPort(port).setAttachStdin(true).setAttachStdout(true);
     var create = RequestTarget.of("/skein/v1/services", target).path("/exec").toString();
-    try {
-      var exec = client.post(create, config.build(), CreatedExec.getDefaultInstance());
-      return client.duplex("/exec/" + exec.getId() + "/start");
-    } catch (ApiException e) {
-      if (e.isUnknownField("Port")) {
-        throw new FailureException(
-            "This daemon is too old for `skein forward`: upgrade the cluster.");
-      }
-      throw e;
-    }
+    var exec = client.post(create, config.build(), CreatedExec.getDefaultInstance());
+    return client.duplex("/exec/" + exec.getId() + "/start");
   }
 
   private void serve(Socket socket) {

@@ -7,7 +7,6 @@ import dev.skein.cli.command.volume.VolumeJobProgress;
 import dev.skein.cli.command.volume.VolumeJobText;
 import dev.skein.cli.command.volume.VolumeMoveCommands;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
@@ -43,7 +42,7 @@ public final class MigrateCommand {
         .examples("skein task migrate erp", "skein task migrate erp.2 --to w2 --rate 50m")
         .calls(
             VolumeMoveCommands.PATIENCE_SECONDS,
-            ClientAction.needing("the migration of tasks", MigrateCommand::migrate));
+            MigrateCommand::migrate);
   }
 
   private static int migrate(CommandContext context, Arguments arguments, EngineClient client)

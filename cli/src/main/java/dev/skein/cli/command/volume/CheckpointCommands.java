@@ -8,7 +8,6 @@ import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Confirmation;
@@ -56,7 +55,7 @@ final class CheckpointCommands {
         .flags(VolumeJobProgress.FLAGS)
         .naming(VolumeMoveCommands.VOLUMES)
         .examples("skein volume checkpoint db", "skein volume checkpoint db.1 --name v16 --keep 2d")
-        .calls(needing(CheckpointCommands::take));
+        .calls(CheckpointCommands::take);
   }
 
   private static int take(CommandContext context, Arguments arguments, EngineClient client)
@@ -79,7 +78,7 @@ final class CheckpointCommands {
         .flags(ListingFlags.FORMAT, ListingFlags.QUIET, ListingFlags.NO_TRUNC)
         .naming(VolumeMoveCommands.VOLUMES)
         .examples("skein volume checkpoints", "skein volume checkpoints db")
-        .calls(needing(CheckpointCommands::show));
+        .calls(CheckpointCommands::show);
   }
 
   private static int show(CommandContext context, Arguments arguments, EngineClient client)
@@ -126,7 +125,7 @@ final class CheckpointCommands {
         .flags(VolumeJobProgress.FLAGS)
         .naming(VolumeMoveCommands.VOLUMES)
         .examples("skein volume revert db", "skein volume revert db.1 v16")
-        .calls(needing(CheckpointCommands::beginRevert));
+        .calls(CheckpointCommands::beginRevert);
   }
 
   private static int beginRevert(CommandContext context, Arguments arguments, EngineClient client)
@@ -225,9 +224,5 @@ final class CheckpointCommands {
     return VolumeJobText.checkpoint(checkpoint.getId(), checkpoint.getName())
         + " of "
         + String.join(", ", checkpoint.getVolumesList());
-  }
-
-  private static ClientAction needing(ClientAction action) {
-    return ClientAction.needing("checkpoints", action);
   }
 }

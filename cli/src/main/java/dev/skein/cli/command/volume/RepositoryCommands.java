@@ -6,7 +6,6 @@ import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Entry;
 import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
@@ -81,7 +80,7 @@ final class RepositoryCommands {
                 + " --keys-secret s3")
         .calls(
             VolumeBackupCommands.SECONDS,
-            VolumeBackupCommands.ofNewDaemon((context, arguments, client) -> {
+            (context, arguments, client) -> {
               var spec =
                   RepositorySpec.newBuilder()
                       .setName(arguments.argument(0))
@@ -92,7 +91,7 @@ final class RepositoryCommands {
                       context,
                       spec.getName(),
                       () -> save(client, RequestTarget.of(PATH), spec, arguments)));
-            }));
+            });
   }
 
   private static Leaf update() {
@@ -160,9 +159,7 @@ final class RepositoryCommands {
         .examples("skein volume repository check nas")
         .calls(
             CHECK_SECONDS,
-            ClientAction.needing(
-                "checks of repositories",
-                (context, arguments, client) -> {
+            (context, arguments, client) -> {
                   var name = arguments.name(0);
                   var target = RequestTarget.of(PATH, name).path("/check").toString();
                   var error =
@@ -178,7 +175,7 @@ final class RepositoryCommands {
                   }
                   context.println("The check of repository %s found no errors.".formatted(name));
                   return ExitCode.SUCCESS;
-                }));
+                });
   }
 
   private static String lastCheck(Repository repository, Instant now) {
@@ -193,7 +190,7 @@ final class RepositoryCommands {
         .flags(ListingFlags.FILTER, ListingFlags.FORMAT, ListingFlags.QUIET)
         .examples("skein volume repository ls")
         .readOnly()
-        .calls(VolumeBackupCommands.ofNewDaemon(RepositoryCommands::list));
+        .calls(RepositoryCommands::list);
   }
 
   private static int list(CommandContext context, Arguments arguments, EngineClient client)

@@ -6,7 +6,6 @@ import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.HumanUnits;
 import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Confirmation;
@@ -69,7 +68,7 @@ public final class VolumeBackupCommands {
         .flags(VolumeJobProgress.FLAGS)
         .naming(VolumeMoveCommands.VOLUMES)
         .examples("skein volume backup data", "skein volume backup data --consistency stop")
-        .calls(SECONDS, ofNewDaemon(VolumeBackupCommands::beginBackup));
+        .calls(SECONDS, VolumeBackupCommands::beginBackup);
   }
 
   private static int beginBackup(CommandContext context, Arguments arguments, EngineClient client)
@@ -98,7 +97,7 @@ public final class VolumeBackupCommands {
         .flags(REPOSITORY, ListingFlags.FORMAT, ListingFlags.QUIET, ListingFlags.NO_TRUNC)
         .naming(VolumeMoveCommands.VOLUMES)
         .examples("skein volume snapshots", "skein volume snapshots data")
-        .calls(SECONDS, ofNewDaemon(VolumeBackupCommands::list));
+        .calls(SECONDS, VolumeBackupCommands::list);
   }
 
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
@@ -160,9 +159,7 @@ public final class VolumeBackupCommands {
         .examples("skein volume forget data 4bba301e", "skein volume forget pr-42_db orphaned")
         .calls(
             SECONDS,
-            ClientAction.needing(
-                "the removal of snapshots",
-                (context, arguments, client) -> {
+            (context, arguments, client) -> {
                   var request =
                       ForgetSnapshotRequest.newBuilder()
                           .setName(arguments.argument(0))
@@ -181,7 +178,7 @@ public final class VolumeBackupCommands {
                   context.println(
                       request.getSnapshot().equals("orphaned") ? gone.getVolume() : gone.getId());
                   return ExitCode.SUCCESS;
-                }));
+                });
   }
 
   static Leaf restore() {
@@ -209,7 +206,7 @@ public final class VolumeBackupCommands {
             "skein volume restore data --snapshot 4bba301e --overwrite",
             "skein volume restore data --path uploads/photo.jpg --overwrite",
             "skein volume restore --lost w1")
-        .calls(SECONDS, ofNewDaemon(VolumeBackupCommands::beginRestore));
+        .calls(SECONDS, VolumeBackupCommands::beginRestore);
   }
 
   private static int beginRestore(CommandContext context, Arguments arguments, EngineClient client)
@@ -281,9 +278,5 @@ public final class VolumeBackupCommands {
   public static VolumeJobList post(
       EngineClient client, RequestTarget target, @Nullable Message request) throws IOException {
     return client.post(target, request, VolumeJobList.getDefaultInstance());
-  }
-
-  static ClientAction ofNewDaemon(ClientAction action) {
-    return ClientAction.needing("the volumes of all nodes and their backups", action);
   }
 }

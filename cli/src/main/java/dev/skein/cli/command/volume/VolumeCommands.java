@@ -113,8 +113,7 @@ public final class VolumeCommands {
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     if (arguments.is("cluster")) {
-      return VolumeBackupCommands.ofNewDaemon(ClusterVolumeListing::print)
-          .run(context, arguments, client);
+      return ClusterVolumeListing.print(context, arguments, client);
     }
     JsonObject found = client.object(ListingFlags.target("/volumes", arguments));
     Json.texts(found, "Warnings").forEach(context::printError);

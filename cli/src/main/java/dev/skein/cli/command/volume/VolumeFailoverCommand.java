@@ -1,6 +1,5 @@
 package dev.skein.cli.command.volume;
 
-import static dev.skein.cli.command.volume.VolumeBackupCommands.ofNewDaemon;
 import static dev.skein.cli.command.volume.VolumeBackupCommands.post;
 
 import dev.skein.cli.client.EngineClient;
@@ -34,7 +33,7 @@ final class VolumeFailoverCommand {
         .flags(VolumeJobProgress.FLAGS)
         .naming(VolumeMoveCommands.VOLUMES)
         .examples("skein volume failover data --dry-run", "skein volume failover data")
-        .calls(ofNewDaemon(VolumeFailoverCommand::run));
+        .calls(VolumeFailoverCommand::run);
   }
 
   private static int run(CommandContext context, Arguments arguments, EngineClient client)

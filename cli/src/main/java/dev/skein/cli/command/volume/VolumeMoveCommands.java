@@ -1,6 +1,5 @@
 package dev.skein.cli.command.volume;
 
-import static dev.skein.cli.command.volume.VolumeBackupCommands.ofNewDaemon;
 import static dev.skein.cli.command.volume.VolumeBackupCommands.post;
 
 import dev.skein.cli.client.EngineClient;
@@ -64,7 +63,7 @@ public final class VolumeMoveCommands {
         .examples(
             "skein volume move data --to w2",
             "skein volume move data --to w2 --rate 50m --keep-old 7d")
-        .calls(PATIENCE_SECONDS, ofNewDaemon(VolumeMoveCommands::beginMove));
+        .calls(PATIENCE_SECONDS, VolumeMoveCommands::beginMove);
   }
 
   private static int beginMove(CommandContext context, Arguments arguments, EngineClient client)
@@ -100,7 +99,7 @@ public final class VolumeMoveCommands {
         .flags(ListingFlags.FORMAT, ListingFlags.QUIET, ListingFlags.NO_TRUNC)
         .naming(JOBS)
         .examples("skein volume jobs", "skein volume jobs 3k9x")
-        .calls(ofNewDaemon(VolumeMoveCommands::showJobs));
+        .calls(VolumeMoveCommands::showJobs);
   }
 
   private static int showJobs(CommandContext context, Arguments arguments, EngineClient client)
@@ -160,7 +159,7 @@ public final class VolumeMoveCommands {
         .flags(Flag.string("node", "node", "Node that stores the retained copy"))
         .naming(VOLUMES)
         .examples("skein volume discard data", "skein volume discard --node w1 data")
-        .calls(PATIENCE_SECONDS, ofNewDaemon(VolumeMoveCommands::discardCopy));
+        .calls(PATIENCE_SECONDS, VolumeMoveCommands::discardCopy);
   }
 
   static Leaf recover() {
@@ -174,7 +173,7 @@ public final class VolumeMoveCommands {
             Flag.string("volume", "name", "Volume to recover, if the checkpoint contains several"))
         .naming(VOLUMES)
         .examples("skein volume recover erp.1 erp")
-        .calls(PATIENCE_SECONDS, ofNewDaemon(VolumeMoveCommands::recoverCopy));
+        .calls(PATIENCE_SECONDS, VolumeMoveCommands::recoverCopy);
   }
 
   private static int recoverCopy(CommandContext context, Arguments arguments, EngineClient client)

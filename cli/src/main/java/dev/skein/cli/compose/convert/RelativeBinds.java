@@ -35,8 +35,6 @@ import org.jspecify.annotations.Nullable;
 /// |---|---|
 /// | what services only read, and what overlaps no volume | the image |
 /// | all else | a volume of the [BindLayout], which the image seeds |
-///
-/// An older cluster gets a volume for each writable or missing directory, and images for the rest.
 final class RelativeBinds {
   private static final int NAME_CHARACTERS = 40;
   private static final int NAMED_MAX = 5;
@@ -47,8 +45,7 @@ final class RelativeBinds {
 
   private final StackNamespace namespace;
   private final ComposeKey root;
-  private final String outdated;
-  private final @Nullable BindLayout layout;
+  private final BindLayout layout;
   private final Set<Path> written = new HashSet<>();
   private final Map<Path, BindImage> binds = new LinkedHashMap<>();
   private final Set<String> mounted = new TreeSet<>();
@@ -66,9 +63,7 @@ final class RelativeBinds {
         written.add(source);
       }
     }
-    outdated = cluster.getOutdated();
-    layout =
-        outdated.isEmpty() && !isPasted ? new BindLayout(namespace, all, written, cluster) : null;
+    layout = new BindLayout(namespace, all, written, cluster);
   }
 
   /// The relative binds of all services.
@@ -92,8 +87,8 @@ final class RelativeBinds {
     }
     var kind = kind(bind, source, shown(source));
     spec.putShippedFrom(mount.getTarget(), source.toString());
-    var home = layout == null ? null : layout.home(source);
-    if (layout != null && home != null) {
+    var home = layout.home(source);
+    if (home != null) {
       mountVolume(layout, home, source, mount, spec);
     } else if (kind == Kind.FILE || (kind == Kind.DIRECTORY && !written.contains(source))) {
       var shipment = ship(source, null);
@@ -101,7 +96,7 @@ final class RelativeBinds {
       if (kind == Kind.FILE) {
         mount.getImageOptionsBuilder().setSubpath(BindImage.FILE);
       }
-      if (layout != null && hasPrivateFiles(bind, shipment)) {
+      if (hasPrivateFiles(bind, shipment)) {
         mount.getImageOptionsBuilder().setOwnPrivateFiles(true);
       }
       mounted.add(shown(source));
@@ -140,7 +135,7 @@ final class RelativeBinds {
   /// The volumes that a mount of a folder has to show within that folder.
   List<MountSpec> inner(MountSpec outer, ServiceSpec.Builder spec) {
     var bind = outer.getVolumeOptions().getProjectBind().getPath();
-    if (layout == null || bind.isEmpty()) {
+    if (bind.isEmpty()) {
       return List.of();
     }
     var folder = namespace.project().directory().resolve(bind).normalize();
@@ -185,7 +180,7 @@ final class RelativeBinds {
 
   private BindImage ship(Path source, BindImage.@Nullable Seeding seeding) {
     var tag = StackNamespace.slug(namespace.stack(), "stack") + "-files:" + name(relative(source));
-    return binds.computeIfAbsent(source, _ -> new BindImage(tag, source, layout != null, seeding));
+    return binds.computeIfAbsent(source, _ -> new BindImage(tag, source, seeding));
   }
 
   private static boolean hasPrivateFiles(ComposeKey bind, BindImage shipment) {
@@ -248,13 +243,6 @@ final class RelativeBinds {
 
   /// Says what became of the binds.
   void report() {
-    if (layout == null && !written.isEmpty()) {
-      root.warnOfProject(
-          outdated
-              + ", so relative binds keep their former meaning: a deployment may delete or replace"
-              + " shipped files on the nodes, overlapping binds are apart, and what a task writes"
-              + " to a single file ends with the task");
-    }
     if (!mounted.isEmpty()) {
       root.note("shipped to the nodes: " + some(mounted));
     }

@@ -26,7 +26,6 @@ import java.util.concurrent.TimeUnit;
 
 /// The channels, their test and the mutes, below `/skein/v1/alerts`.
 public record ChannelEndpoints(ControlClient control) {
-  private static final String TOO_OLD = "has no alerts: upgrade the cluster";
 
   /// The leader gives each receiver 20 seconds.
   private static final int TEST_SECONDS = 35;
@@ -38,8 +37,7 @@ public record ChannelEndpoints(ControlClient control) {
             .answers(ReplyFormat.list(AlertChannel.class), channels::list),
         operation("POST /skein/v1/alerts/channels", "channel.create", ADMIN)
             .takes(AddChannelRequest.class)
-            .answers(ReplyFormat.created(AddedChannel.class), this::add)
-            .needsNewLeader(TOO_OLD),
+            .answers(ReplyFormat.created(AddedChannel.class), this::add),
         operation("DELETE /skein/v1/alerts/channels/{id}", "channel.remove", ADMIN)
             .answersEmpty(204, channels::remove),
         operation("POST /skein/v1/alerts/test", "alert.test", ADMIN)
@@ -47,19 +45,15 @@ public record ChannelEndpoints(ControlClient control) {
             .answers(
                 AlertTestResults.class,
                 request ->
-                    alerts().withDeadlineAfter(TEST_SECONDS, TimeUnit.SECONDS).test(request.body()))
-            .needsNewLeader(TOO_OLD),
+                    alerts().withDeadlineAfter(TEST_SECONDS, TimeUnit.SECONDS).test(request.body())),
         operation("GET /skein/v1/alerts/mutes", "alert.mutes", ADMIN)
-            .answers(MuteList.class, _ -> alerts().listMutes(Empty.getDefaultInstance()))
-            .needsNewLeader(TOO_OLD),
+            .answers(MuteList.class, _ -> alerts().listMutes(Empty.getDefaultInstance())),
         operation("POST /skein/v1/alerts/mute", "alert.mute", ADMIN)
             .takes(MuteRequest.class)
-            .answers(MuteResponse.class, request -> at(request, alerts().mute(request.body())))
-            .needsNewLeader(TOO_OLD),
+            .answers(MuteResponse.class, request -> at(request, alerts().mute(request.body()))),
         operation("POST /skein/v1/alerts/unmute", "alert.unmute", ADMIN)
             .takes(UnmuteRequest.class)
-            .answers(MuteResponse.class, request -> at(request, alerts().unmute(request.body())))
-            .needsNewLeader(TOO_OLD));
+            .answers(MuteResponse.class, request -> at(request, alerts().unmute(request.body()))));
   }
 
   private AlertsGrpc.AlertsBlockingV2Stub alerts() {

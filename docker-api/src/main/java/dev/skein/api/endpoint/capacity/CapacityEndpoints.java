@@ -29,8 +29,7 @@ public record CapacityEndpoints(ControlClient control) {
   private static final int ANSWER_SECONDS = 50;
 
   public List<Operation<?, ?>> operations() {
-    return Operation.needNewLeader(
-        "can't plan by usage: update skein on all managers",
+    return List.of(
         operation("GET /skein/v1/capacity?service&range&minHistory", "capacity.report", VIEW)
             .answers(CapacityReport.class, this::report),
         operation("GET " + PLAN, "capacity.plan", VIEW)

@@ -30,8 +30,7 @@ public record StatsEndpoints(ControlClient control) {
         operation("GET /skein/v1/nodes/{id}/stats", "node.stats", VIEW)
             .answers(StatsResponse.class, request -> of(ObjectKind.OBJECT_KIND_NODE, request)),
         operation("GET /skein/v1/usage?range&service&stack&node", "swarm.usage", VIEW)
-            .answers(UsageHistory.class, this::usage)
-            .needsNewLeader("keeps no history of usage: update skein on all managers"));
+            .answers(UsageHistory.class, this::usage));
   }
 
   private UsageHistory usage(ApiRequest<?> request) throws StatusException {

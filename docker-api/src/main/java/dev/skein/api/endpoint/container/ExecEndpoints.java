@@ -19,7 +19,6 @@ import dev.skein.api.operation.AuditMode;
 import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.ReplyFormat;
 import dev.skein.model.access.Principals;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.container.ContainerRefs;
 import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Console;
@@ -33,7 +32,6 @@ import dev.skein.proto.v1.ExecGrpc;
 import dev.skein.proto.v1.ExecInfo;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.ExecStart;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.TerminalSize;
 import dev.skein.state.Kinds;
 import io.grpc.Channel;
@@ -126,14 +124,6 @@ public final class ExecEndpoints {
   private CreatedExec createAnywhere(String target, ExecConfig config, boolean framesTerminal) {
     control.requireManager();
     var run = run(target, checked(config)).build();
-    var state = node.replica();
-    // An older leader would check neither the user's right to the image nor the node's version.
-    if (!config.getImage().isEmpty()
-        && (state == null
-            || state.cluster() == null
-            || FeatureLevels.level(state.cluster()) < Feature.FEATURE_WORKLOADS_VALUE)) {
-      throw new ApiException(409, "a manager is too old for --image: update skein on all managers");
-    }
     return created(new ExecStream(ExecGrpc.newBlockingV2Stub(leader), run, true, framesTerminal));
   }
 

@@ -43,8 +43,7 @@ public record DashboardViewEndpoints(ControlClient control) {
       List.of("name", "updated", "condition", "cpu", "memory");
 
   public List<Operation<?, ?>> operations() {
-    return Operation.needNewLeader(
-        "has no views: update skein on all managers",
+    return List.of(
         view("overview", "overview", VIEW, Overview.class, ViewsBlockingV2Stub::getOverview),
         view("stacks" + RATED, "stacks", VIEW, StackRows.class, ViewsBlockingV2Stub::listStacks),
         view("stacks/{name}", "stack", VIEW, StackView.class, ViewsBlockingV2Stub::getStack),

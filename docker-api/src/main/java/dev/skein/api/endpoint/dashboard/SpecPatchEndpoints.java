@@ -42,9 +42,7 @@ public record SpecPatchEndpoints(ControlClient control, RegistryEndpoints regist
             .answers(ChangeResult.class, this::changeService),
         operation("POST /skein/v1/services/{id}/edit", "service.edit", DEPLOY)
             .takes(EditServiceRequest.class)
-            .answers(DeployStackResponse.class, this::editService)
-            .needsNewLeader(
-                "can't edit single settings: update skein on all managers, or use the command"),
+            .answers(DeployStackResponse.class, this::editService),
         operation("POST /skein/v1/nodes/{id}/change", "node.change", ADMIN)
             .takes(NodeChange.class)
             .answers(ChangeResult.class, request -> inSequence(request, this::changeNode)));

@@ -8,14 +8,12 @@ import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.AccessLevel;
 import dev.skein.common.time.Times;
 import dev.skein.host.file.BlobStore;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageFilter;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.task.TaskImages;
 import dev.skein.proto.v1.Blob;
 import dev.skein.proto.v1.BlobDigests;
 import dev.skein.proto.v1.CommitImageRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Filter;
 import dev.skein.proto.v1.HolderState;
 import dev.skein.proto.v1.Image;
@@ -75,26 +73,16 @@ public final class ClusterImageIngest {
     this.clock = clock;
   }
 
-  /// Whether this node is a manager of a cluster that can keep images.
+  /// Whether this node is a manager with a copy of the state.
   public boolean isAvailable() {
-    var state = node.replica();
-    return node.info().getControlAvailable()
-        && state != null
-        && FeatureLevels.level(state.cluster()) >= Feature.FEATURE_MACHINES_VALUE;
+    return node.info().getControlAvailable() && node.replica() != null;
   }
 
   /// Refuses with 503 and advice unless [#isAvailable].
   public void requireManager() {
     control.requireManager();
     if (!isAvailable()) {
-      var older =
-          replica().managers().stream()
-              .filter(each -> FeatureLevels.level(each) < Feature.FEATURE_MACHINES_VALUE)
-              .map(StoredImages::name)
-              .collect(Collectors.joining(", "));
-      throw ApiException.unavailable(
-          "not all managers can keep images yet: "
-              + (older.isEmpty() ? "try again in a moment" : "update skein on " + older));
+      throw ApiException.unavailable("this manager is still starting: try again in a moment");
     }
   }
 
@@ -302,10 +290,7 @@ public final class ClusterImageIngest {
       image.addBuildInputs(ImageName.parse(request.getTags(0)).confining(inputs));
     }
     image.addAllTags(request.getTagsList());
-    // An older leader would refuse the field.
-    image.setForDeployment(
-        forDeployment
-            && FeatureLevels.level(state.cluster()) >= Feature.FEATURE_HOUSEKEEPING_VALUE);
+    image.setForDeployment(forDeployment);
     var _ = reach(control.images().record(image.build()).getIndex());
     var after = await(COPY_PATIENCE, seen -> !awaitsCopy(seen, digest));
     var stored = stored(after, digest);

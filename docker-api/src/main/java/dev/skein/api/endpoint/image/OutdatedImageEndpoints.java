@@ -18,8 +18,7 @@ public record OutdatedImageEndpoints(ControlClient control) {
   private static final int CHECK_SECONDS = 45;
 
   public List<Operation<?, ?>> operations() {
-    return Operation.needNewLeader(
-        "can't check images for updates: upgrade the cluster",
+    return List.of(
         operation("GET /skein/v1/images/outdated", "image.outdated", VIEW)
             .answers(OutdatedImageList.class, _ -> list()));
   }

@@ -70,8 +70,7 @@ public record LogStream(ControlClient control) {
   public Operation<?, ?> search() {
     var path = "/skein/v1/logs" + TASK_OPTIONS + "&sources&stack&grep&ignoreCase";
     return operation("GET " + path, "log.search", INSPECT)
-        .answers(FRAMES, this::search)
-        .needsNewLeader("can't search logs: upgrade the managers");
+        .answers(FRAMES, this::search);
   }
 
   private Response read(ObjectKind kind, ApiRequest<?> request) throws StatusException {

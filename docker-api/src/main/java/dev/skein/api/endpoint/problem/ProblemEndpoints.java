@@ -15,8 +15,7 @@ import java.util.List;
 /// `/skein/v1/problems`: the leader's list of problems, or what a manager without a quorum knows.
 public record ProblemEndpoints(ControlClient control, LocalNode node) {
   public List<Operation<?, ?>> operations() {
-    return Operation.needNewLeader(
-        "has no list of problems: update skein on all managers",
+    return List.of(
         operation("GET /skein/v1/problems", "problem.list", VIEW)
             .answers(ProblemList.class, _ -> list()));
   }

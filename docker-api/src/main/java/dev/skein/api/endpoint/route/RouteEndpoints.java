@@ -5,7 +5,6 @@ import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
 import dev.skein.api.backend.ControlClient;
-import dev.skein.api.http.ApiException;
 import dev.skein.api.operation.Operation;
 import dev.skein.proto.v1.Exposure;
 import dev.skein.proto.v1.ListRoutesRequest;
@@ -20,12 +19,11 @@ import java.util.List;
 /// `/skein/v1/routes`: the services' routes by host name, and the cluster's authority for them.
 public record RouteEndpoints(ControlClient control) {
   public List<Operation<?, ?>> operations() {
-    return Operation.needNewLeader(
-        "has no routes: update skein on all managers",
+    return List.of(
         operation("GET /skein/v1/routes", "route.list", VIEW)
             .answers(RouteList.class, _ -> list(false)),
         operation("GET /skein/v1/exposure", "route.public", VIEW)
-            .answers(Exposure.class, _ -> exposure()),
+            .answers(Exposure.class, _ -> list(true).getExposure()),
         operation("POST /skein/v1/routes/renew", "route.renew", ADMIN)
             .takes(RenewRouteRequest.class)
             .answers(
@@ -34,14 +32,6 @@ public record RouteEndpoints(ControlClient control) {
             .answers(
                 RouteRoot.class,
                 _ -> control.call().getRouteRoot(RouteRootRequest.getDefaultInstance())));
-  }
-
-  private Exposure exposure() throws StatusException, InterruptedException {
-    var list = list(true);
-    if (!list.hasExposure()) {
-      throw new ApiException(501, "the leader is too old for this: update skein on all managers");
-    }
-    return list.getExposure();
   }
 
   private RouteList list(boolean exposure) throws StatusException, InterruptedException {

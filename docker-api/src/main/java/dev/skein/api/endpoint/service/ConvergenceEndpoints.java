@@ -14,7 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
-/// `/skein/v1/services/{id}/convergence`. It answers 501 while the leader is too old.
+/// `/skein/v1/services/{id}/convergence`.
 public record ConvergenceEndpoints(ControlClient control) {
   public List<Operation<?, ?>> operations() {
     return List.of(

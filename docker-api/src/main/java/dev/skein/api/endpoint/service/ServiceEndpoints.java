@@ -19,8 +19,6 @@ import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.ReplyFormat;
 import dev.skein.api.operation.WarningsReply;
-import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.service.ServiceCounts;
 import dev.skein.model.service.SpecDefaults;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.CreateServiceRequest;
@@ -28,7 +26,6 @@ import dev.skein.proto.v1.CreateServiceResponse;
 import dev.skein.proto.v1.CreatedService;
 import dev.skein.proto.v1.ExplainServiceRequest;
 import dev.skein.proto.v1.ExplainServiceResponse;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.Service;
@@ -148,7 +145,7 @@ public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNam
   private CreatedService create(ApiRequest<ServiceSpec> request) throws StatusException {
     var asked =
         CreateServiceRequest.newBuilder()
-            .setSpec(forLeader(request.body()))
+            .setSpec(request.body())
             .setRegistryAuth(RegistryEndpoints.auth(request));
     var created =
         asked.getSpec().getName().isEmpty()
@@ -183,7 +180,7 @@ public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNam
             .setKeepBeyondDocker(request.has(Quirk.KEEPS_OWN_FIELDS));
     var rollback = request.query("rollback");
     if (rollback == null || rollback.equals("none")) {
-      update.setSpec(forLeader(request.body()));
+      update.setSpec(request.body());
     } else if (rollback.equals("previous")) {
       update.setRollback(true);
     } else {
@@ -196,7 +193,7 @@ public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNam
     var update =
         UpdateServiceRequest.newBuilder()
             .setRef(request.parameter("id"))
-            .setSpec(forLeader(request.body()))
+            .setSpec(request.body())
             .setRegistryAuth(RegistryEndpoints.auth(request));
     var warnings = control.call().previewServiceUpdate(update.build()).getWarningsList();
     return UpdateWarnings.newBuilder().addAllWarnings(warnings).build();
@@ -230,16 +227,6 @@ public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNam
       read = read.toBuilder().mergeTaskTemplate(networks).build();
     }
     return PlaceholderImage.normalized(read);
-  }
-
-  /// Returns the spec as the user wrote it, unless an older manager may lead: its admission fills
-  /// in no counts. A cluster's level never falls, so an outdated replica does no harm.
-  private ServiceSpec forLeader(ServiceSpec spec) {
-    var replica = node.replica();
-    var cluster = replica == null ? null : replica.cluster();
-    var isLeaderNew =
-        cluster != null && FeatureLevels.level(cluster) >= Feature.FEATURE_MACHINES_VALUE;
-    return isLeaderNew ? spec : ServiceCounts.filled(spec);
   }
 
   private Response remove(ApiRequest<?> request) throws StatusException {

@@ -53,12 +53,10 @@ public record ComposeEndpoints(
     var reopening = new Semaphore(1, true);
     return List.of(
         operation("GET /skein/v1/stacks/{name}/compose", "stack.pasted", DEPLOY)
-            .answers(PastedText.class, request -> reopen(request.parameter("name"), reopening))
-            .needsNewLeader("has no stack objects: update skein on all managers"),
+            .answers(PastedText.class, request -> reopen(request.parameter("name"), reopening)),
         operation("POST /skein/v1/stacks/{name}/compose", "stack.compose", DEPLOY)
             .takes(PastedCompose.class)
-            .answers(ComposeResult.class, request -> limited(request, places))
-            .needsNewLeader("has no stack objects: update skein on all managers"));
+            .answers(ComposeResult.class, request -> limited(request, places)));
   }
 
   private PastedText reopen(String stack, Semaphore turn)

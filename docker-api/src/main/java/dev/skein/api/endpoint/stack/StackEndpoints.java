@@ -41,8 +41,7 @@ public record StackEndpoints(ControlClient control) {
   }
 
   private List<Operation<?, ?>> ofWeakPoints() {
-    return Operation.needNewLeader(
-        "can't list weak points: update skein on all managers",
+    return List.of(
         operation("GET /skein/v1/stacks/{name}/weak-points", "stack.weak-points", VIEW)
             .answers(ReplyFormat.list(WeakPoint.class), this::weakPoints));
   }
@@ -53,8 +52,7 @@ public record StackEndpoints(ControlClient control) {
   }
 
   private List<Operation<?, ?>> ofEdits() {
-    return Operation.needNewLeader(
-        "can't edit single settings: update skein on all managers, or use the command",
+    return List.of(
         operation("POST /skein/v1/secrets/{id}/edit", "secret.edit", DEPLOY)
             .takes(EditSecretRequest.class)
             .answers(DeployStackResponse.class, this::editSecret));
@@ -81,8 +79,7 @@ public record StackEndpoints(ControlClient control) {
   }
 
   private List<Operation<?, ?>> ofRevisions() {
-    return Operation.needNewLeader(
-        "has no stack objects: update skein on all managers, or use \"docker stack\"",
+    return List.of(
         operation("GET /skein/v1/stacks", "stack.list", VIEW)
             .answers(
                 StackList.class,

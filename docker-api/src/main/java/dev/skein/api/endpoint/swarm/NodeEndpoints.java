@@ -51,8 +51,7 @@ public record NodeEndpoints(ControlClient control, LocalNode node) {
             .answers(ReplyFormat.view(UpdateWarnings.class), this::remove),
         operation("POST /skein/v1/swarm/reboot", "node.reboot", ADMIN)
             .takes(RebootRequest.class)
-            .answers(RebootResponse.class, this::reboot)
-            .needsNewLeader("can't reboot nodes: run \"skein swarm upgrade\" first"),
+            .answers(RebootResponse.class, this::reboot),
         operation("POST /skein/v1/nodes/{id}/lead", "node.lead", ADMIN)
             .answersEmpty(200, this::lead));
   }

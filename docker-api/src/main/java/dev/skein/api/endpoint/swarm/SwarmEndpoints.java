@@ -131,7 +131,7 @@ public record SwarmEndpoints(ControlClient control, LocalNode node) {
     request.answerAt(updated.getIndex());
   }
 
-  /// Docker's clients always send `TaskDefaults`, which older managers must not see.
+  /// Docker's clients always send `TaskDefaults`. An empty one is not stored.
   private static ClusterSpec tidied(ClusterSpec spec) {
     return spec.getTaskDefaults().getLogDriver().getSerializedSize() == 0
         ? spec.toBuilder().clearTaskDefaults().build()

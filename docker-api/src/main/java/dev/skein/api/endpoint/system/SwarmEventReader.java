@@ -53,8 +53,8 @@ final class SwarmEventReader {
     }
   }
 
-  /// A leader of an earlier release does not report the position of a stream without events. And a
-  /// client does not wait for a leader beyond the end that it has named.
+  /// A stream can't be resumed until the leader has reported its position. And a client does not
+  /// wait for a leader beyond the end that it has named.
   private boolean mayGoOn() {
     return (complete > 0 || request.hasSince())
         && (!request.hasUntil() || clock.instant().isBefore(Times.instant(request.getUntil())));

@@ -35,8 +35,7 @@ public record ClusterVolumeEndpoints(ControlClient control) {
   private static final int PATIENCE_MINUTES = 12;
 
   public List<Operation<?, ?>> operations() {
-    return Operation.needNewLeader(
-        "does not know this operation on volumes: update skein on all managers",
+    return List.of(
         operation("GET /skein/v1/volumes?name&node", "volume.list-cluster", VIEW)
             .answers(ClusterVolumeList.class, request -> leader().list(query(request))),
         operation("POST /skein/v1/volumes/{name}/move", "volume.move", ADMIN)

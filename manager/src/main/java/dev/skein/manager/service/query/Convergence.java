@@ -17,7 +17,6 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.service.ConvergenceRules;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;

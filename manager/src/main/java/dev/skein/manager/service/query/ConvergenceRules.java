@@ -1,4 +1,4 @@
-package dev.skein.model.service;
+package dev.skein.manager.service.query;
 
 import static dev.skein.proto.v1.ConvergenceState.CONVERGENCE_STATE_CONVERGED;
 import static dev.skein.proto.v1.ConvergenceState.CONVERGENCE_STATE_FAILED;
@@ -7,7 +7,9 @@ import static dev.skein.proto.v1.ConvergenceState.CONVERGENCE_STATE_PROGRESSING;
 import static dev.skein.proto.v1.ConvergenceState.CONVERGENCE_STATE_VERIFYING;
 
 import dev.skein.common.time.Times;
-import dev.skein.model.code.MessageCodes;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.service.Mode;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.ExplainServiceResponse;
@@ -20,23 +22,21 @@ import dev.skein.proto.v1.UpdateState;
 import java.time.Duration;
 import java.util.regex.Pattern;
 
-/// Decides whether a service has converged, once its tasks are counted. The leader applies these
-/// rules to its state. They need only what every release answers, so a client applies them itself
-/// where the daemon or the leader is too old.
+/// Decides whether a service has converged, once its tasks are counted.
 ///
 /// Rules and wording are Docker's, with two exceptions: a rollback that the user did not request is
 /// a failure, and process services are watched for one second by default.
 ///
 /// @param service as readers see it, with a scheduled job's next run
 /// @param answer has the achieved tasks and the slots already, and takes the rest
-public record ConvergenceRules(
+record ConvergenceRules(
     Service service,
     ConvergenceRequest request,
     ExplainServiceResponse explanation,
     ServiceConvergence.Builder answer) {
 
   /// Maximum slots in an answer; the rest are only counted.
-  public static final int SLOTS_MAX = 20;
+  static final int SLOTS_MAX = 20;
 
   /// The default monitoring period of process services, which start at once or not at all.
   private static final Duration MONITOR_PROCESS = Duration.ofSeconds(1);
@@ -46,7 +46,7 @@ public record ConvergenceRules(
           "^(rollback completed: )?((update rolled back|(update|rollback) paused) due to )?");
 
   /// The iteration of a job that a request waits for.
-  public static long awaitedRun(Service job, ConvergenceRequest request) {
+  static long awaitedRun(Service job, ConvergenceRequest request) {
     return job.getSpec().hasSchedule() && request.hasAfterRun()
         ? request.getAfterRun() + 1
         : presentRun(job);
@@ -59,7 +59,7 @@ public record ConvergenceRules(
   /// Completes the answer.
   ///
   /// @param stableFor how long the tasks that run have been running
-  public ServiceConvergence decide(Duration stableFor) {
+  ServiceConvergence decide(Duration stableFor) {
     return Mode.of(service.getSpec()).isJob() ? ofJob() : ofService(stableFor);
   }
 
@@ -91,7 +91,7 @@ public record ConvergenceRules(
     return update.getState() == UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED
             && !request.getRollback()
             && (request.hasObserved()
-                || MessageCodes.of(update) != UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK)
+                || update.getMessageCode() != UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK)
             && !service.hasPreviousSpec()
         ? updateFailed("service rolled back")
         : end(CONVERGENCE_STATE_CONVERGED, "");

@@ -19,6 +19,7 @@ import dev.skein.api.http.HttpServer;
 import dev.skein.api.operation.AccessGate;
 import dev.skein.api.operation.AccessLevel;
 import dev.skein.api.operation.PrincipalResolver;
+import dev.skein.model.cluster.VersionSkew;
 import io.grpc.Channel;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -101,6 +102,8 @@ public final class ApiServer implements AutoCloseable {
         // The client of 0.9.0 refuses to use a token without it.
         "X-Skein-Tokens",
         "true",
+        VersionSkew.HEADER,
+        Integer.toString(VersionSkew.LEVEL),
         "Server",
         "Skein/" + config.version() + " (linux)");
   }

@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.api.http.ApiLimits;
 import dev.skein.common.time.Wait;
+import dev.skein.model.cluster.FeatureLevels;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
@@ -43,6 +45,31 @@ class HttpServerTest {
           .containsEntry("swarm", "active/manager")
           .containsEntry("server", "Skein/0.1.0 (linux)");
       assertThat(client.get("/_ping").body()).isEqualTo("OK");
+    }
+  }
+
+  @Test
+  void onlyAClientThatStatesALevelBeforeThePreviousReleaseIsRefused() throws Exception {
+    var request = "%s HTTP/1.1\r\nHost: skein\r\nX-Skein-Level: %s\r\nContent-Length: 0\r\n\r\n";
+    var old = FeatureLevels.OLDEST_PEER - 1;
+    try (var client = api.connect()) {
+      client.send(request.formatted("DELETE /services/web", old));
+      var refusal = client.read();
+      assertThat(refusal.status()).isEqualTo(400);
+      assertThat(refusal.message()).contains("use a client of the daemon's release");
+      assertThat(refusal.headers())
+          .containsEntry("x-skein-level", Integer.toString(FeatureLevels.PROGRAM));
+
+      client.send(request.formatted("GET /version", old));
+      assertThat(client.read().status()).isEqualTo(200);
+      for (var level : List.of(FeatureLevels.OLDEST_PEER, FeatureLevels.PROGRAM + 1, "x")) {
+        client.send(request.formatted("GET /services", level));
+        assertThat(client.read().status()).isEqualTo(200);
+      }
+      // The client of 0.9.0 states no level, and needs this header to use a token.
+      var unstated = client.get("/services");
+      assertThat(unstated.status()).isEqualTo(200);
+      assertThat(unstated.headers()).containsKey("x-skein-tokens");
     }
   }
 

@@ -31,8 +31,8 @@ import org.jspecify.annotations.Nullable;
 /// one connection and sends one request at a time.
 ///
 /// Not thread-safe. Every call throws [ApiException] if the daemon refuses, [UnreachableException]
-/// if no daemon answers, and [UnknownOutcomeException] if a change may have been made without an
-/// answer.
+/// if no daemon answers, [OldDaemonException] if its release is not supported, and
+/// [UnknownOutcomeException] if a change may have been made without an answer.
 public final class EngineClient implements Closeable, TypedClient {
   /// Maximum time for an answer other than a stream, in seconds. The daemon's own deadlines are
   /// shorter; this one catches a stopped or hanging daemon.
@@ -207,7 +207,7 @@ public final class EngineClient implements Closeable, TypedClient {
 
   /// As [#stream(String)], with another method.
   public HttpResponse stream(String method, String target) throws IOException {
-    return transport.open(request(method, target, null, JSON));
+    return transport.stream(request(method, target, null, JSON), timeoutSeconds);
   }
 
   /// Sends a POST after which the connection carries bytes both ways, until this client is closed.

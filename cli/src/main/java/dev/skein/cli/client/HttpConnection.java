@@ -2,6 +2,8 @@ package dev.skein.cli.client;
 
 import dev.skein.cli.format.Json;
 import dev.skein.model.access.ApiToken;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.cluster.VersionSkew;
 import java.io.BufferedInputStream;
 import java.io.Closeable;
 import java.io.FilterOutputStream;
@@ -34,6 +36,8 @@ final class HttpConnection implements Closeable {
 
   /// The same for a manager's API port, where the next manager may be waiting to be tried.
   private static final int MANAGER_TIMEOUT_MS = 5_000;
+
+  private static final int LEVEL_OF_0_9 = 13;
 
   private final Closeable transport;
   private final InputStream in;
@@ -89,7 +93,7 @@ final class HttpConnection implements Closeable {
   HttpResponse exchange(HttpRequest request, RequestWatchdog watchdog) throws IOException {
     StringBuilder head = new StringBuilder(200).append(request.method()).append(' ');
     head.append(request.target()).append(" HTTP/1.1\r\nHost: skein\r\nUser-Agent: skein\r\n");
-    head.append(request.headers());
+    head.append(VersionSkew.HEADER + ": " + VersionSkew.LEVEL + "\r\n").append(request.headers());
     if (token != null) {
       head.append("Authorization: Bearer ").append(token.credential()).append("\r\n");
     }
@@ -110,10 +114,10 @@ final class HttpConnection implements Closeable {
     } else {
       new ChunkedOutputStream(out, watchdog::extend).send(request.content());
     }
-    return readHead(request.method());
+    return readHead(request);
   }
 
-  private HttpResponse readHead(String method) throws IOException {
+  private HttpResponse readHead(HttpRequest request) throws IOException {
     String status = readLine();
     if (!status.startsWith("HTTP/1.") || status.length() < 12) {
       throw new IOException("the answer is not HTTP: \"" + abbreviate(status) + "\"");
@@ -124,8 +128,8 @@ final class HttpConnection implements Closeable {
     boolean keepAlive = status.startsWith("HTTP/1.1");
     String contentType = "";
     long index = 0;
-    boolean isSkein = false;
-    boolean knowsTokens = false;
+    String server = "";
+    int level = -1;
     for (int count = 0; ; count++) {
       String line = readLine();
       if (line.isEmpty()) {
@@ -145,22 +149,22 @@ final class HttpConnection implements Closeable {
         case "connection" -> keepAlive = !value.equalsIgnoreCase("close");
         case "content-type" -> contentType = value;
         case "x-skein-index" -> index = parseIndex(value);
-        case "server" -> isSkein = value.startsWith("Skein/");
-        case "x-skein-tokens" -> knowsTokens = true;
+        case "server" -> server = value;
+        case "x-skein-level" -> level = parse(value, 10);
         default -> {}
       }
     }
     if (code == 100) {
-      return readHead(method);
+      return readHead(request);
     }
-    if (token != null && isSkein && !knowsTokens) {
-      throw new ApiException(
-          501,
-          "this daemon is too old for tokens, and has taken the command's first request as an"
-              + " admin's: upgrade it, or unset SKEIN_TOKEN and SKEIN_TOKEN_FILE");
+    level = level < 0 ? unstatedLevel(server) : level;
+    if (VersionSkew.refuses(level, request.target())) {
+      throw new OldDaemonException(abbreviate(server));
     }
+    // An open connection means that its daemon may be sent a change.
+    keepAlive &= level >= FeatureLevels.OLDEST_PEER;
     InputStream body;
-    if (method.equals("HEAD") || code == 204 || code == 304) {
+    if (request.method().equals("HEAD") || code == 204 || code == 304) {
       body = InputStream.nullInputStream();
       answerEnded();
     } else if (chunked || length >= 0) {
@@ -170,6 +174,15 @@ final class HttpConnection implements Closeable {
       keepAlive = false;
     }
     return new HttpResponse(code, contentType, body, keepAlive, index);
+  }
+
+  /// Daemons up to 0.9.0 state no level, and all releases before it have the version 0.1.0. Any
+  /// other server, such as Docker's daemon, is accepted.
+  private static int unstatedLevel(String server) {
+    if (server.startsWith("Skein/0.1.0")) {
+      return 0;
+    }
+    return server.startsWith("Skein/0.9.") ? LEVEL_OF_0_9 : VersionSkew.LEVEL;
   }
 
   /// Notes that the last byte of an answer has been read.

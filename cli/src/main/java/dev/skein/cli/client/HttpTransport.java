@@ -12,6 +12,8 @@ final class HttpTransport implements Closeable {
   /// The HTTP status if the managers' answer to a change was lost: it may have been made.
   private static final int IN_DOUBT = 504;
 
+  private static final HttpRequest PING = new HttpRequest("GET", "/_ping", "", null, null);
+
   private final DaemonConnector connector;
   private volatile @Nullable HttpConnection connection;
   private RequestWatchdog watchdog = new RequestWatchdog();
@@ -63,6 +65,7 @@ final class HttpTransport implements Closeable {
   /// Sends a request and reads its whole response.
   <T> T execute(HttpRequest request, int timeoutSeconds, ResponseHandler<T> handler)
       throws IOException {
+    checkReleaseBefore(request, timeoutSeconds);
     index = 0;
     watchdog = new RequestWatchdog();
     watchdog.start(timeoutSeconds, this);
@@ -78,7 +81,7 @@ final class HttpTransport implements Closeable {
       throw e.status() == IN_DOUBT && request.isChange()
           ? lost(request, e.getMessage() + ".", e)
           : e;
-    } catch (UnreachableException | UnknownOutcomeException e) {
+    } catch (UnreachableException | UnknownOutcomeException | OldDaemonException e) {
       throw e;
     } catch (IOException | Json.SyntaxException e) {
       close();
@@ -107,8 +110,27 @@ final class HttpTransport implements Closeable {
         : new UnreachableException(message, cause);
   }
 
-  /// Sends a request, and returns the head of a successful response. It has no time limit.
-  HttpResponse open(HttpRequest request) throws IOException {
+  /// Every response tells the daemon's release, but that is too late for a change. So a change is
+  /// never the first request on a connection.
+  private void checkReleaseBefore(HttpRequest request, int timeoutSeconds) throws IOException {
+    if (connection == null && isGuarded(request)) {
+      try {
+        var _ = execute(PING, timeoutSeconds, HttpResponse::readText);
+      } catch (ApiException _) {
+        // An error response has the release too, and the change gets its own.
+      }
+    }
+  }
+
+  /// Sends a request, and returns the head of a successful response, whose body has no time limit.
+  ///
+  /// @param timeoutSeconds applies only to the check of the daemon's release
+  HttpResponse stream(HttpRequest request, int timeoutSeconds) throws IOException {
+    checkReleaseBefore(request, timeoutSeconds);
+    return open(request);
+  }
+
+  private HttpResponse open(HttpRequest request) throws IOException {
     HttpConnection first = connectionFor(request);
     HttpResponse response;
     try {

@@ -76,29 +76,6 @@ class EngineClientTest {
   }
 
   @Test
-  void aDaemonThatIgnoresTheTokenEndsTheCommand() throws IOException {
-    var credential = "skein_" + "k".repeat(25) + "_" + "5e".repeat(32);
-    var text = new ApiToken(credential, "0f".repeat(32), List.of()).text();
-    var old = "application/json\r\nServer: Skein/0.1.0 (linux)";
-    Path socket = directory.resolve("s");
-    try (var _ =
-            new FakeDaemon(
-                socket,
-                request ->
-                    new Answer(
-                        200,
-                        request.target().equals("/old") ? old : old + "\r\nX-Skein-Tokens: true",
-                        "[1]".getBytes(StandardCharsets.UTF_8),
-                        false));
-        EngineClient client = new EngineClient(DaemonAddress.unix(socket), null)) {
-      client.with(ApiLogin.of(Map.of("SKEIN_TOKEN", text), false));
-      assertThat(client.list("/new")).hasSize(1);
-      assertThatThrownBy(() -> client.list("/old")).hasMessageContaining("too old for tokens");
-      assertThat(client.with(null).list("/old")).hasSize(1);
-    }
-  }
-
-  @Test
   void aListIsReadElementByElement() throws IOException {
     Path socket = directory.resolve("s");
     var answers = new ArrayDeque<>(List.of("[{\"a\":1},2]", "null", "", "{}", "[1,", "[1] 2"));

@@ -106,8 +106,12 @@ public final class CommandLineFixture implements AutoCloseable {
         code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
   }
 
+  /// Without the client's checks of the daemon's release.
   List<String> requestLines() {
-    return daemon.requests().stream().map(Request::line).toList();
+    return daemon.requests().stream()
+        .map(Request::line)
+        .filter(line -> !line.equals("GET /_ping"))
+        .toList();
   }
 
   /// The body of the last request that starts so.

@@ -162,6 +162,7 @@ class ProgramTest {
           });
     }
     skein.refuse("POST /nodes/n2", 400, "this would result in a loss of quorum");
+    skein.refuse("GET /nodes/n3", 404, "node n3 not found");
     Result result = skein.run("node", "demote", "n1", "n2", "n3", "n4");
     assertThat(result.code()).isEqualTo(1);
     assertThat(result.err())

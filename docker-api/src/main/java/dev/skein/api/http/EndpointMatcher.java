@@ -4,6 +4,7 @@ import static dev.skein.api.http.ApiException.badRequest;
 import static dev.skein.api.http.ApiException.notFound;
 
 import com.google.protobuf.ByteString;
+import dev.skein.model.cluster.VersionSkew;
 import io.netty.handler.codec.http.QueryStringDecoder;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 /// Finds a request's endpoint, with or without a version prefix. Immutable and thread-safe.
 public final class EndpointMatcher implements Responder {
   private static final Pattern VERSIONED = Pattern.compile("/v([0-9]+(?:\\.[0-9]+)?)(/.*)");
+  private static final Pattern LEVEL = Pattern.compile("[0-9]{1,9}");
 
   private final List<PathPattern> routes;
 
@@ -24,9 +26,10 @@ public final class EndpointMatcher implements Responder {
   /// Answers a request.
   ///
   /// @throws dev.skein.api.http.ApiException 404 without a matching route, 400 for a malformed URI
-  ///   or an unsupported version
+  ///   or an unsupported version of the API or of Skein's client
   @Override
   public Response answer(RequestHead head, ByteString body) throws Exception {
+    refuseOldClient(head);
     var method = head.method();
     var uri = head.uri();
     var question = uri.indexOf('?');
@@ -62,6 +65,15 @@ public final class EndpointMatcher implements Responder {
       }
     }
     throw notFound("page not found");
+  }
+
+  private static void refuseOldClient(RequestHead head) {
+    var level = head.header(VersionSkew.HEADER);
+    if (LEVEL.matcher(level).matches() && VersionSkew.refuses(Integer.parseInt(level), head.uri())) {
+      throw badRequest(
+          "this client is too old for the daemon, and nothing was changed: use a client of the"
+              + " daemon's release, which \"skein version\" shows");
+    }
   }
 
   private static @Nullable Map<String, String> match(PathPattern route, List<String> segments) {

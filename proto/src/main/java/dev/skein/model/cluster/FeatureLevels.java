@@ -26,7 +26,11 @@ public final class FeatureLevels {
   /// anything else uses it, so no other code checks for this level or a lower one.
   public static final int OLDEST_PEER = 13;
 
-  private static final int BASE = Feature.FEATURE_BASE_VALUE;
+  /// The version of the release with that level.
+  public static final String PREVIOUS_RELEASE = "0.9.0";
+
+  /// The level of the first release, which reports and stores none.
+  private static final int BASE = 1;
 
   private FeatureLevels() {}
 

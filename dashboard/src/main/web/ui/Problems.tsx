@@ -61,7 +61,7 @@ function named(problems: Problem[]): string {
 function Entry(
   props: Pick<ProblemsProps, "isFrozen" | "beside"> & { problem: Problem; children?: ComponentChildren },
 ): VNode {
-  const { Kind = "", Name = "", Condition = "degraded", Cause, Text = "", Repair, Since, MutedUntil } = props.problem;
+  const { Kind = "", Name = "", Condition = "degraded", Cause = "", Repair, Since, MutedUntil } = props.problem;
   const mutedUntil = Date.parse(MutedUntil ?? "");
   return (
     <li>
@@ -81,8 +81,7 @@ function Entry(
           {MutedUntil && <span class="tag">{`muted until ${date(mutedUntil)} ${clock(mutedUntil).slice(0, 5)}`}</span>}
           {props.beside?.(props.problem)}
         </div>
-        {/* A stored problem may have only the text. */}
-        <div>{prose(Cause || Text)}</div>
+        <div>{prose(Cause)}</div>
         {Repair && <Advice text={Repair} />}
         {props.children}
       </div>

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Timestamp;
+import dev.skein.model.service.ServiceCounts;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.CreateServiceRequest;
@@ -203,7 +204,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
             .setVersion(Version.newBuilder().setIndex(index))
             .setCreatedAt(EPOCH)
             .setUpdatedAt(EPOCH)
-            .setSpec(request.getSpec())
+            .setSpec(ServiceCounts.filled(request.getSpec()))
             .setEndpoint(
                 Endpoint.newBuilder()
                     .setSpec(request.getSpec().getEndpointSpec())
@@ -222,7 +223,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
     } else if (!service.getVersion().equals(request.getVersion())) {
       fail(answer, Status.ABORTED, "update out of sequence");
     } else {
-      var spec = request.getRollback() ? service.getPreviousSpec() : request.getSpec();
+      var spec = request.getRollback() ? service.getPreviousSpec() : ServiceCounts.filled(request.getSpec());
       var updated =
           service.toBuilder()
               .setPreviousSpec(service.getSpec())

@@ -10,7 +10,9 @@ import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.Channels;
 import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -21,19 +23,31 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 class TransmitTest {
   private ServerSocketChannel server;
+  private SocketChannel daemon;
   private EngineClient client;
 
   @BeforeEach
-  void listen(@TempDir Path directory) throws IOException {
+  void connect(@TempDir Path directory) throws Exception {
     var socket = directory.resolve("s");
     server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
     server.bind(UnixDomainSocketAddress.of(socket));
     client = new EngineClient(new DaemonAddress.Unix(socket.toString()), null, 1);
+    // An earlier response spares the upload the check of the daemon's release.
+    var accepting =
+        new FutureTask<SocketChannel>(() -> {
+          var accepted = server.accept();
+          accepted.write(UTF_8.encode("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"));
+          return accepted;
+        });
+    Thread.ofVirtual().start(accepting);
+    client.patiently(100, () -> client.object("/version"));
+    daemon = accepting.get();
   }
 
   @AfterEach
   void close() throws IOException {
     client.close();
+    daemon.close();
     server.close();
   }
 
@@ -47,7 +61,7 @@ class TransmitTest {
   void aRefusalAfterTheFirstBytesIsShown() {
     EngineClient.Content refused =
         out -> {
-          try (var daemon = server.accept()) {
+          try (var _ = daemon) {
             daemon.write(UTF_8.encode("HTTP/1.1 507 Full\r\nContent-Length: 7\r\n\r\nno room"));
           }
           endless(out);
@@ -72,7 +86,7 @@ class TransmitTest {
         };
     assertThatThrownBy(() -> client.patiently(100, () -> client.transmit("PUT", "/blob", failing)))
         .hasMessage("the transfer broke off: unreadable");
-    try (var received = Channels.newInputStream(server.accept())) {
+    try (var received = Channels.newInputStream(daemon)) {
       assertThat(new String(received.readAllBytes(), UTF_8)).endsWith("\r\n\r\n4\r\npart\r\n");
     }
   }

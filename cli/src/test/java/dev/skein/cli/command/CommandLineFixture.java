@@ -83,6 +83,9 @@ public final class CommandLineFixture implements AutoCloseable {
       }
     }
     Supplier<Answer> answer = answers.get(best);
+    if (answer == null && request.target().endsWith("/preview")) {
+      return Answer.json(200, "{}");
+    }
     return answer == null ? Answer.json(404, "{\"message\":\"page not found\"}") : answer.get();
   }
 

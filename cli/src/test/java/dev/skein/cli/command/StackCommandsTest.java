@@ -183,8 +183,13 @@ class StackCommandsTest {
     Files.writeString(
         project.resolve("compose.yaml"),
         "{name: shop, services: {web: {image: a, volumes: ['./data:/data']}}}");
-    skein.on("POST /skein/v1/stacks/shop/binds", "{}");
-    assertThat(stack("deploy", "-d").err()).isEmpty();
+    skein.environment("XDG_CACHE_HOME", project.resolve("cache").toString());
+    skein.on("POST /skein/v1/stacks/shop/binds", "{}").on("POST /skein/v1/blobs/missing", "{}");
+    skein.on("GET /skein/v1/images", "{}");
+    skein.on("POST /skein/v1/images", "{\"Digest\": \"" + DIGEST + "\"}");
+    var updated = stack("deploy", "-d");
+    assertThat(updated.code()).as(updated.err()).isZero();
+    assertThat(updated.err()).doesNotContain("Kept in volumes");
 
     skein.on(DEPLOY, BEGUN.replace("update", "create"));
     assertThat(stack("diff").err()).doesNotContain("Kept in volumes");
@@ -231,7 +236,7 @@ class StackCommandsTest {
 
     assertThat(skein.requestLines())
         .filteredOn(line -> !line.startsWith("GET /services"))
-        .containsExactly(STACKS, "GET /distribution/registry.example/db:latest/json", DEPLOY);
+        .containsExactly("GET /distribution/registry.example/db:latest/json", DEPLOY);
     assertThat(skein.body(DEPLOY))
         .contains("\"Only\":[\"shop_db\"]", "\"Password\":\"own\"")
         .doesNotContain("hub");

@@ -82,8 +82,7 @@ public final class ProductionOffers {
   }
 
   private void offerAll(boolean offersAutopilot) throws IOException {
-    var cluster = client.get("/swarm", Cluster.getDefaultInstance());
-    var spec = cluster.getSpec();
+    var spec = client.get("/swarm", Cluster.getDefaultInstance()).getSpec();
     var acme = spec.getRouting().getAcme();
     if (!acme.getAgreeTerms()) {
       var terms =

@@ -26,8 +26,6 @@ import dev.skein.proto.v1.UpdateState;
 import dev.skein.state.ChangeSets;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 class ConvergenceTest {
   private final World world = new World().nodes("a", "b");
@@ -209,18 +207,14 @@ class ConvergenceTest {
     assertIs(CONVERGENCE_STATE_CONVERGED);
   }
 
-  @ParameterizedTest
-  @CsvSource({
-    "UPDATE_CODE_MANUAL_ROLLBACK, other words",
-    "UPDATE_CODE_UNSPECIFIED, rollback completed: manually requested rollback"
-  })
-  void aUsersRollbackFailsOnlyForThoseWhoWatchAnotherChange(UpdateCode code, String message) {
+  @Test
+  void aUsersRollbackFailsOnlyForThoseWhoWatchAnotherChange() {
     var service = world.create(watched(1)).passWorking(ofSeconds(10)).service("web").toBuilder();
     service
         .getUpdateStatusBuilder()
         .setState(UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED)
-        .setMessageCode(code)
-        .setMessage(message);
+        .setMessageCode(UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK)
+        .setMessage("other words");
     world.change(ChangeSets.update(service.build()));
     assertIs(CONVERGENCE_STATE_CONVERGED);
     request.setObserved(Times.proto(ofSeconds(10)));

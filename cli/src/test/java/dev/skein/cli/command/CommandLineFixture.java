@@ -83,6 +83,9 @@ public final class CommandLineFixture implements AutoCloseable {
       }
     }
     Supplier<Answer> answer = answers.get(best);
+    if (answer == null && request.target().endsWith("/preview")) {
+      return Answer.json(200, "{}");
+    }
     return answer == null ? Answer.json(404, "{\"message\":\"page not found\"}") : answer.get();
   }
 
@@ -106,8 +109,12 @@ public final class CommandLineFixture implements AutoCloseable {
         code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
   }
 
+  /// Without the client's checks of the daemon's release.
   List<String> requestLines() {
-    return daemon.requests().stream().map(Request::line).toList();
+    return daemon.requests().stream()
+        .map(Request::line)
+        .filter(line -> !line.equals("GET /_ping"))
+        .toList();
   }
 
   /// The body of the last request that starts so.

@@ -10,7 +10,6 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,7 +21,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 class StackCommandsTest {
   private static final String STACKS = "GET /skein/v1/stacks";
@@ -118,31 +116,6 @@ class StackCommandsTest {
     assertThat(skein.body(DEPLOY)).contains("\"web:2@" + DIGEST + "\"");
   }
 
-  @ParameterizedTest
-  @ValueSource(
-      strings = {
-        "{\"message\": \"other words\", \"code\": \"unknown-field\", \"field\": \"NAME\"}",
-        "{\"message\": \"unknown field NAME: leave it out or check its spelling\"}"
-      })
-  void aDeploymentKnowsWhichFieldTheDaemonLacks(String refusal) throws IOException {
-    Files.writeString(
-        project.resolve("compose.yaml"),
-        "  debug: {image: tools, profiles: [debug]}\n",
-        StandardOpenOption.APPEND);
-    inTurn(
-        DEPLOY,
-        Answer.json(400, refusal.replace("NAME", "ExpiresAfter")),
-        Answer.json(400, refusal.replace("NAME", "Colour")),
-        Answer.json(400, refusal.replace("NAME", "Inactive")),
-        Answer.json(200, BEGUN));
-    inTurn(STATUS + 2, status(2, "deployed", "done", ""));
-
-    assertThat(stack("deploy").err()).contains("too old");
-    assertThat(stack("deploy").err()).contains("Error response from daemon");
-    var result = stack("deploy");
-    assertThat(result.code()).as(result.err()).isZero();
-  }
-
   @Test
   void aFailureShowsItsReasonTheLogAndTheRollback() {
     var failure = "\"Message\": \"web exits\", \"FailedTaskID\": \"t1\", \"RollbackRevision\": 3,";
@@ -210,10 +183,13 @@ class StackCommandsTest {
     Files.writeString(
         project.resolve("compose.yaml"),
         "{name: shop, services: {web: {image: a, volumes: ['./data:/data']}}}");
-    // This daemon has no operation for binds, as an older one.
-    assertThat(stack("deploy", "-d").err())
-        .contains("the cluster runs an older version")
-        .hasLineCount(1);
+    skein.environment("XDG_CACHE_HOME", project.resolve("cache").toString());
+    skein.on("POST /skein/v1/stacks/shop/binds", "{}").on("POST /skein/v1/blobs/missing", "{}");
+    skein.on("GET /skein/v1/images", "{}");
+    skein.on("POST /skein/v1/images", "{\"Digest\": \"" + DIGEST + "\"}");
+    var updated = stack("deploy", "-d");
+    assertThat(updated.code()).as(updated.err()).isZero();
+    assertThat(updated.err()).doesNotContain("Kept in volumes");
 
     skein.on(DEPLOY, BEGUN.replace("update", "create"));
     assertThat(stack("diff").err()).doesNotContain("Kept in volumes");
@@ -260,7 +236,7 @@ class StackCommandsTest {
 
     assertThat(skein.requestLines())
         .filteredOn(line -> !line.startsWith("GET /services"))
-        .containsExactly(STACKS, "GET /distribution/registry.example/db:latest/json", DEPLOY);
+        .containsExactly("GET /distribution/registry.example/db:latest/json", DEPLOY);
     assertThat(skein.body(DEPLOY))
         .contains("\"Only\":[\"shop_db\"]", "\"Password\":\"own\"")
         .doesNotContain("hub");
@@ -330,45 +306,36 @@ class StackCommandsTest {
     }
   }
 
-  /// An older daemon lists the level 0.
   @ParameterizedTest
   @CsvSource({
-    "6, 8, deploy, --detach,                '',                   true",
-    "6, 8, diff,   --format=json,           '',                   true",
-    "6, 8, diff,   --resolve-image=changed, '',                   false",
-    "6, 8, deploy, --detach,                pull_policy: missing, false",
-    "7, 8, deploy, --detach,                '',                   false",
-    "7, 8, diff,   --format=json,           '',                   false",
-    "7, 8, deploy, --detach,                pull_policy: always,  true",
-    "0, 6, deploy, --detach,                '',                   true",
-    "0, 7, deploy, --detach,                '',                   false"
+    "diff,   --resolve-image=changed, '',                   false",
+    "deploy, --detach,                pull_policy: missing, false",
+    "deploy, --detach,                '',                   false",
+    "diff,   --format=json,           '',                   false",
+    "deploy, --detach,                pull_policy: always,  true"
   })
-  void aMovedTagIsEitherFollowedOrNamed(
-      int listed, int cluster, String command, String flag, String key, boolean follows)
+  void aMovedTagIsEitherFollowedOrNamed(String command, String flag, String key, boolean follows)
       throws IOException {
     Files.writeString(
         project.resolve("compose.yaml"),
         "{name: shop, services: {web: {image: 'web:2', %s}}}".formatted(key));
     var old = runningWithAnOldDigest();
     skein.on("GET /skein/v1/images", "{}");
-    skein.on(STACKS, "{\"Stacks\": [{\"Name\": \"shop\", \"DefaultsLevel\": " + listed + "}]}");
-    skein.on("GET /info", "{\"Swarm\": {\"Cluster\": {\"FeatureLevel\": " + cluster + "}}}");
 
     var result = stack(command, flag);
 
     assertThat(result.code()).as(result.err()).isZero();
     assertThat(skein.body(DEPLOY)).contains(follows ? "web:2@" + DIGEST : old);
-    assertThat(skein.body(DEPLOY).contains("\"DefaultsLevel\":" + listed)).isEqualTo(listed > 0);
     var warning = "web:2 has moved to sha256:aaaaaaaaaaaa, but service shop_web keeps sha256:bbb";
     assertThat(result.err().contains(warning)).as(result.err()).isEqualTo(!follows);
   }
 
-  @ParameterizedTest
-  @CsvSource({"6, 1", "7, 2"})
-  void anOlderStackRestartsAllButItsSetUpStepsAfterExitCodeZero(int level, int runOnce) {
-    skein.on(STACKS, "{\"DefaultsLevel\": " + level + "}");
+  @Test
+  void aStackWithEarlierDefaultsIsDeployedWithTheCurrentOnes() {
+    skein.on(STACKS, "{\"Stacks\": [{\"Name\": \"shop\", \"DefaultsLevel\": 6}]}");
     assertThat(stack("deploy", "-d").code()).isZero();
-    assertThat(skein.body(DEPLOY).split("on-failure", -1)).hasSize(runOnce + 1);
+    assertThat(skein.body(DEPLOY)).contains("\"DefaultsLevel\":7");
+    assertThat(skein.body(DEPLOY).split("on-failure", -1)).hasSize(3);
   }
 
   @ParameterizedTest
@@ -410,10 +377,14 @@ class StackCommandsTest {
   }
 
   @Test
-  void anOlderDaemonIsNamedAsTheCause() {
-    assertThat(skein.run("stack", "ls").err()).contains("too old for `skein stack`");
-    assertThat(skein.run("image", "ls", "--cluster").err()).contains("too old for --cluster");
-    assertThat(skein.run("image", "prune", "--cluster", "-f").err())
-        .contains("too old for --cluster");
+  void anUnknownRouteOrFieldNamesTheLikelyCauseAndTheRemedy() {
+    var advice =
+        "; the daemon may run an older release that lacks this feature: upgrade the cluster with"
+            + " \"skein swarm upgrade\"";
+    assertThat(skein.run("stack", "ls").err()).contains("page not found" + advice);
+
+    var refusal = "{\"message\": \"unknown field A\", \"code\": \"unknown-field\"}";
+    inTurn(DEPLOY, Answer.json(400, refusal));
+    assertThat(stack("deploy").err()).contains("unknown field A" + advice);
   }
 }

@@ -2,7 +2,6 @@ package dev.skein.cli.command.stack;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.UnknownOutcomeException;
@@ -41,9 +40,6 @@ final class StackDeployCommands {
   private static final int ATTEMPTS = 3;
 
   private static final int CHECKPOINT_DAYS = 7;
-
-  private static final String TOO_OLD_TO_EXPIRE =
-      "This daemon or the leader is too old for --expires: upgrade the cluster.";
 
   private static final List<Flag> FLAGS =
       List.of(
@@ -118,18 +114,10 @@ final class StackDeployCommands {
         ComposeFiles.load(ComposeFlags.options(context, arguments, given, chosen), problems);
     var binds =
         new BindConflictCheck(context, arguments, client, project == null ? "" : project.name());
-    var defaults =
-        project == null || !problems.errors().isEmpty()
-            ? StackDefaults.UNKNOWN
-            : StackDefaults.of(client, project.name());
-    var conversion = project == null ? null : binds.convert(project, problems, defaults.level());
+    var conversion = project == null ? null : binds.convert(project, problems);
     ComposeFlags.report(context, problems);
     var stack = requireNonNull(project).name();
-    var request =
-        NetworkFallback.fitted(
-            defaults.noted(request(arguments, project, requireNonNull(conversion), chosen)),
-            client,
-            context::warn);
+    var request = request(arguments, project, requireNonNull(conversion), chosen);
     if (words.size() == 1 && !arguments.has("compose-file") && !arguments.has("file")) {
       refuseServiceAsStack(client, project, request);
     }
@@ -159,12 +147,9 @@ final class StackDeployCommands {
       DeploymentImagePinner images,
       BindConflictCheck binds)
       throws IOException {
-    if (images.needPublishing() || request.hasExpiresAfter() || request.hasCheckpointKeep()) {
+    if (images.needPublishing()) {
       // A build takes long, and moves a tag: first let the leader find the request's errors.
-      var tried = send(client, images.unpublished().setDryRun(true));
-      if (request.hasExpiresAfter() && !tried.hasExpiresAt()) {
-        throw new FailureException(TOO_OLD_TO_EXPIRE);
-      }
+      var _ = send(client, images.unpublished().setDryRun(true));
     }
     var published = images.published();
     binds.announce(published);
@@ -206,6 +191,7 @@ final class StackDeployCommands {
         DeployStackRequest.newBuilder()
             .setName(stack)
             .setContent(conversion.content())
+            .setDefaultsLevel(ConvertedStack.DEFAULTS_LEVEL)
             .setPrune(arguments.is("prune"))
             .setRollbackOnFailure(arguments.is("rollback-on-failure"));
     project.inactive().forEach(key -> request.addInactive(ConvertedStack.serviceName(stack, key)));
@@ -275,20 +261,11 @@ final class StackDeployCommands {
     var target = StackLookup.query(request.getName(), "deploy").toString();
     for (var attempt = 1; ; attempt++) {
       try {
-        return StackLookup.change(client, target, request.build(), request.hasCheckpointKeep());
+        return StackLookup.change(client, target, request.build());
       } catch (UnknownOutcomeException e) {
         if (attempt == ATTEMPTS) {
           throw e;
         }
-      } catch (ApiException e) {
-        if (e.isUnknownField("ExpiresAfter") || e.isUnknownField("ExpireVolumes")) {
-          throw new FailureException(TOO_OLD_TO_EXPIRE);
-        }
-        // An older daemon refuses the field, and names no orphans.
-        if (request.getInactiveCount() == 0 || !e.isUnknownField("Inactive")) {
-          throw e;
-        }
-        request.clearInactive();
       }
     }
   }

@@ -9,7 +9,6 @@ import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ShortForms;
 import dev.skein.cli.framework.Arguments;
-import dev.skein.cli.framework.Command.ClientAction;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
@@ -19,7 +18,6 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.Terminal;
 import dev.skein.cli.progress.Poller;
 import dev.skein.common.time.GoDuration;
-import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.CreatedExec;
@@ -90,7 +88,7 @@ final class StackRunCommand {
         .optionsFirst()
         .naming(Naming.PROJECT)
         .examples("skein stack run migrate", "skein stack run -e DEBUG=1 web ./manage.py shell")
-        .calls(ClientAction.needing("`stack run`", StackRunCommand::run));
+        .calls(StackRunCommand::run);
   }
 
   static boolean hasInput(Arguments arguments) {
@@ -149,7 +147,7 @@ final class StackRunCommand {
     var binds = new BindConflictCheck(context, arguments, client, target.stack());
     // In a stack that follows its tags too, a run takes the image that is deployed.
     var conversion =
-        project == null ? null : binds.convert(project, problems, KeptDefaults.CURRENT);
+        project == null ? null : binds.convert(project, problems);
     if (conversion == null || !problems.errors().isEmpty()) {
       ComposeFlags.report(context, problems);
     }

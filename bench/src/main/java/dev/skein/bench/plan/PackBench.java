@@ -127,7 +127,6 @@ public final class PackBench {
         .getResourcesBuilder()
         .setNanoCpus(cpus * 1_000_000_000)
         .setMemoryBytes(cpus * (4L << 30));
-    description.addCapabilitiesBuilder().setName("rsync").setAvailable(true);
     node.getSpecBuilder()
         .putLabels("zone", "zone-" + number % 3)
         .putLabels("disk", random.nextBoolean() ? "ssd" : "hdd")

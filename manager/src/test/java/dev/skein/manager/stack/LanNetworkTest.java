@@ -57,7 +57,6 @@ final class LanNetworkTest extends StackWorld {
           node.getStatusBuilder().setAddr(address);
           node.getDescriptionBuilder().addInterfacesBuilder().setName(link);
           node.getDescriptionBuilder().addCapabilitiesBuilder().setName("vm").setAvailable(true);
-          node.getDescriptionBuilder().addCapabilitiesBuilder().setName("rsync").setAvailable(true);
           return node;
         });
   }

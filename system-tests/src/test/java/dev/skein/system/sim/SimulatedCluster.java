@@ -672,7 +672,6 @@ public final class SimulatedCluster {
                     .addAllGenericResources(SimulatedDemands.gpus()))
             .addCapabilities(Capability.newBuilder().setName("process").setAvailable(true))
             .addCapabilities(Capability.newBuilder().setName("container").setAvailable(true))
-            .addCapabilities(Capability.newBuilder().setName("rsync").setAvailable(true))
             .addCapabilities(Capability.newBuilder().setName("restic").setAvailable(true))
             .addCapabilities(
                 Capability.newBuilder()

@@ -118,7 +118,7 @@ final class SimulatedVms {
     var job = cluster.state().objects(Kinds.VOLUME_JOB).get(jobId);
     try {
       if (job != null) {
-        var cancelled = VolumeJobRules.cancelled(cluster.state(), job, cluster.now());
+        var cancelled = VolumeJobRules.cancelled(job, cluster.now());
         cluster.propose(ChangeSets.update(Kinds.VOLUME_JOB, cancelled));
       }
     } catch (Rejection tooLate) {

@@ -51,7 +51,7 @@ final class SimulatedVolumeJobs {
     try {
       if (!unfinished.isEmpty() && chance.in(8)) {
         var cancelled =
-            VolumeJobRules.cancelled(cluster.state(), chance.of(unfinished), cluster.now());
+            VolumeJobRules.cancelled(chance.of(unfinished), cluster.now());
         cluster.propose(ChangeSets.update(Kinds.VOLUME_JOB, cancelled));
       } else if (!groups.isEmpty() && chance.in(2)) {
         // Sometimes two users ask at the same time.

@@ -9,7 +9,6 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
-import dev.skein.manager.volume.plan.MoveTargets;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
@@ -27,7 +26,6 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.VolumeInventory;
-import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -290,10 +288,6 @@ final class PackingInput {
     }
     if (VolumeJobs.of(state, group.nodeId(), group.volumes()) != null) {
       item.obstacle = item.name + " is being moved, backed up or restored";
-    }
-    var lack = item.isLive ? null : MoveTargets.lack(bin.node, VolumeJobType.VOLUME_JOB_TYPE_MOVE);
-    if (item.obstacle == null && lack != null) {
-      item.obstacle = item.name + " can't leave the node: " + lack;
     }
     return item;
   }

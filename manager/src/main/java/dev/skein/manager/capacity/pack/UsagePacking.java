@@ -133,7 +133,7 @@ final class UsagePacking extends BinPacking {
     // Replicas that don't run have constraints too. Asking about them takes long.
     return VolumeGroup.replicas(group.claims()).size() > group.tasks().size()
         ? targets.refusal(group, to.node, type)
-        : MoveTargets.lack(to.node, type);
+        : null;
   }
 
   private @Nullable String objection(PlacementUnit item, Bin to) {

@@ -79,10 +79,7 @@ public final class VolumeBoundReplicas {
     if (group.tasks().stream().filter(TaskStates::wantsToRun).count() > 1) {
       return name + " shares its volumes with other replicas";
     }
-    var lack = MoveTargets.lack(node, MOVE);
-    return lack == null
-        ? group.obstacle(VolumeGroup.Need.MOVE)
-        : "%s has its volume data on this node, and %s".formatted(name, lack);
+    return group.obstacle(VolumeGroup.Need.MOVE);
   }
 
   /// Whether the node may take the volumes of a task that has no [#obstacle].

@@ -8,13 +8,11 @@ import dev.skein.manager.service.restart.RestartPlanner;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.singleton.state.LeaseHolders;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.replica.Singletons;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Cluster;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.SingletonLease;
 import dev.skein.proto.v1.SingletonLeaseTable;
 import dev.skein.proto.v1.Task;
@@ -75,7 +73,7 @@ public final class SingletonLeasePlanner implements Planner {
     }
     var round = new Round(state, now);
     var cluster = state.cluster();
-    if (cluster != null && FeatureLevels.level(cluster) >= Feature.FEATURE_WORKLOADS_VALUE) {
+    if (cluster != null) {
       var table = round.next(cluster);
       if (!table.equals(cluster.getSingletonLeases())) {
         round.plan.update(cluster.toBuilder().setSingletonLeases(table).build());

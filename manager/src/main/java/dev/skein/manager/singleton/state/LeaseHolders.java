@@ -2,12 +2,10 @@ package dev.skein.manager.singleton.state;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.SlotHistory;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.replica.Singletons;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Cluster;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SingletonLease;
 import dev.skein.proto.v1.Task;
@@ -40,9 +38,7 @@ public final class LeaseHolders {
   /// Marks a cluster that may lack commits, although no backup was restored.
   public static Cluster asIncomplete(Cluster cluster) {
     var marked = cluster.toBuilder();
-    if (FeatureLevels.level(cluster) >= Feature.FEATURE_WORKLOADS_VALUE) {
-      marked.getSingletonLeasesBuilder().setSettledRestoration(UNSETTLED);
-    }
+    marked.getSingletonLeasesBuilder().setSettledRestoration(UNSETTLED);
     return marked.build();
   }
 

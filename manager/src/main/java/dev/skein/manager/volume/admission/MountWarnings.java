@@ -3,12 +3,10 @@ package dev.skein.manager.volume.admission;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.service.Mode;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.NodePaths;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
@@ -55,7 +53,6 @@ public final class MountWarnings {
         }
       }
     }
-    warnings.addAll(anonymous(state, service));
     return warnings;
   }
 
@@ -118,26 +115,6 @@ public final class MountWarnings {
   private static boolean isInMemory(MountSpec mount) {
     var options = mount.getVolumeOptions().getDriverConfig().getOptionsMap();
     return mount.getType() == MountType.MOUNT_TYPE_TMPFS || "tmpfs".equals(options.get("type"));
-  }
-
-  private static List<String> anonymous(ClusterState state, Service service) {
-    var asked = NodeRequirements.of(service);
-    var warnings = new ArrayList<String>();
-    if (!VolumeLocator.handsOn(state, service)) {
-      return warnings;
-    }
-    var outdated =
-        state.nodes().values().stream()
-            .filter(node -> FeatureLevels.level(node) < Feature.FEATURE_PROJECTS_VALUE)
-            .filter(asked::constraintsHold)
-            .toList();
-    var mounts = asked.task().getContainerSpec().getMountsList();
-    if (!outdated.isEmpty() && mounts.stream().anyMatch(AnonymousVolumes::isAnonymous)) {
-      warnings.add(
-          "on node %s its anonymous volumes end with each task: update skein there, or give the volumes names"
-              .formatted(names(outdated.stream())));
-    }
-    return warnings;
   }
 
   /// Whether each task of the service gets an anonymous volume with data from its predecessor.

@@ -6,9 +6,7 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 import dev.skein.common.text.UserText;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.stack.SeedManifests;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RestoreVolumeRequest;
 import java.util.List;
@@ -46,9 +44,6 @@ final class RestorePathRules {
   /// Refuses a node on which a replica would end up without its other files.
   static void checkTarget(RestoreVolumeRequest request, Node target, boolean hasVolume)
       throws Rejection {
-    if (FeatureLevels.level(target) < Feature.FEATURE_PROJECTS_VALUE) {
-      throw precondition("node %s is too old for --path: update skein there", NodeNames.of(target));
-    }
     if (!hasVolume && request.getAs().isEmpty()) {
       throw precondition(
           "node %s lacks the volume %s: restore all of it, or these paths into a new volume with"

@@ -14,12 +14,10 @@ import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.BackupVolumeRequest;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.CreateObjectRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.ForgetSnapshotRequest;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Repository;
@@ -140,10 +138,6 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
         caller,
         () -> {
           var state = readAsAdmin();
-          if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
-            throw Rejection.precondition(
-                "checks need a newer skein on all managers: upgrade them first");
-          }
           return checker.check(VolumeBackupRules.repository(state, query.getRepository()));
         });
   }

@@ -1,12 +1,9 @@
 package dev.skein.manager.volume.lease;
 
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.StandbySettings;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.LeaseVerdict;
-import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RenewalRequest;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ClusterState;
@@ -56,12 +53,6 @@ public final class LeaseVerdicts {
         .anyMatch(job -> job.getNextStandby().getId().equals(standbyId));
   }
 
-  /// Whether both nodes of a standby know long leases.
-  public static boolean mayBeLong(Node owner, Node target) {
-    return Math.min(FeatureLevels.level(owner), FeatureLevels.level(target))
-        >= Feature.FEATURE_MEANINGS_VALUE;
-  }
-
   /// Returns the standby with one more long lease, or null if the owner can't get one. After its
   /// commit, a verdict of GRANTED counts as EXTENDED: each later failover tells the standby's node
   /// of it.
@@ -73,8 +64,6 @@ public final class LeaseVerdicts {
     return standby == null
             || owner == null
             || target == null
-            || !mayBeLong(owner, target)
-            || FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE
             || of(state, nodeId, request) != LeaseVerdict.LEASE_VERDICT_GRANTED
         ? null
         : standby.toBuilder().setLeaseExtensions(standby.getLeaseExtensions() + 1).build();

@@ -9,9 +9,7 @@ import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.volume.Mounts;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.VolumeCheckpoint;
 import dev.skein.proto.v1.VolumeJob;
@@ -34,10 +32,7 @@ public final class CheckpointRules {
   private final ClusterState state;
   private final VolumeJobRules rules;
 
-  public CheckpointRules(ClusterState state, Instant now) throws Rejection {
-    if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
-      throw precondition("checkpoints need a newer skein on all managers: upgrade them first");
-    }
+  public CheckpointRules(ClusterState state, Instant now) {
     this.state = state;
     rules = new VolumeJobRules(state, now);
   }

@@ -14,13 +14,11 @@ import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeCondition;
 import dev.skein.proto.v1.Task;
@@ -141,8 +139,6 @@ public final class FailoverRules {
     var owner = state.node(standby.getSourceNodeId());
     if (owner == null || NodeStates.isDown(owner)) {
       return "";
-    } else if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE) {
-      return null;
     } else if (!NodeConditions.acute(owner).isEmpty()) {
       return NodeConditions.text(NodeConditions.acute(owner));
     } else if (!NodeStates.isReady(owner)) {

@@ -6,10 +6,8 @@ import dev.skein.manager.node.state.SickNodes;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.state.ClusterState;
@@ -35,10 +33,7 @@ final class HandOverRules {
   /// Returns the node's occasion, or null if it has none.
   static @Nullable Occasion occasion(ClusterState state, String nodeId) {
     var node = state.node(nodeId);
-    if (node == null
-        || !NodeStates.isReady(node)
-        || FeatureLevels.level(node) < Feature.FEATURE_MEANINGS_VALUE
-        || FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE) {
+    if (node == null || !NodeStates.isReady(node)) {
       return null;
     } else if (node.getStatus().getShuttingDown()) {
       return new Occasion(SHUTDOWN, "its machine shuts down", node.getStatus().getSince());

@@ -7,11 +7,9 @@ import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.replica.Singletons;
 import dev.skein.model.task.TaskStates;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeClaim;
@@ -72,36 +70,20 @@ public final class MoveTargets {
 
   /// Returns why the node can't do its part in a job of this type, or null if it can.
   public static @Nullable String lack(Node node, VolumeJobType type) {
-    var moves = type == VolumeJobType.VOLUME_JOB_TYPE_MOVE;
-    var usesRounds =
-        type == VolumeJobType.VOLUME_JOB_TYPE_STANDBY
-            || type == VolumeJobType.VOLUME_JOB_TYPE_CHECKPOINT;
-    var level = usesRounds ? Feature.FEATURE_PROJECTS_VALUE : Feature.FEATURE_MACHINES_VALUE;
-    if (FeatureLevels.level(node) < level) {
-      return "its program is too old: update skein there";
-    }
-    if (type == Migrations.TYPE || usesRounds || (moves && movesByRounds(node))) {
+    if (type != VolumeJobType.VOLUME_JOB_TYPE_BACKUP
+        && type != VolumeJobType.VOLUME_JOB_TYPE_RESTORE) {
       return null;
     }
-    return lackOf(moves ? "rsync" : "restic", node);
-  }
-
-  /// Whether the node needs no rsync for a move, unless the other node does.
-  static boolean movesByRounds(Node node) {
-    return node.getDescription().getHasRounds();
-  }
-
-  static @Nullable String lackOf(String program, Node node) {
-    var reason = "install the package " + program;
+    var reason = "install the package restic";
     for (var capability : node.getDescription().getCapabilitiesList()) {
-      if (capability.getName().equals(program)) {
+      if (capability.getName().equals("restic")) {
         if (capability.getAvailable()) {
           return null;
         }
         reason = capability.getReason();
       }
     }
-    return "it can't run %s: %s".formatted(program, reason);
+    return "it can't run restic: " + reason;
   }
 
   /// Returns why a job can't bring the group to another node, or null if it can. The managers know

@@ -4,9 +4,7 @@ import dev.skein.common.crypto.Sha256;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.volume.StandbySettings;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NextStandby;
 import dev.skein.proto.v1.StandbyRound;
 import dev.skein.proto.v1.VolumeJob;
@@ -34,10 +32,9 @@ public final class StandbySuccession {
   /// role.
   static VolumeJob.Builder named(ClusterState state, VolumeJob.Builder job) {
     var source = job.getSourceNodeId();
-    if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE
-        || job.getSourceLost()
+    if (job.getSourceLost()
         || VolumeJobs.isLost(state, source)
-        || !takesPart(state, job.getTargetNodeId())) {
+        || state.node(job.getTargetNodeId()) == null) {
       return job;
     }
     var next =
@@ -47,21 +44,16 @@ public final class StandbySuccession {
         VolumeStandbys.of(state, source, job.getVolumesList()).stream()
             .filter(it -> it.hasRound() && it.getVolumesList().containsAll(job.getVolumesList()))
             .filter(it -> !it.getTargetNodeId().equals(job.getTargetNodeId()))
-            .filter(it -> takesPart(state, it.getTargetNodeId()))
+            .filter(it -> state.node(it.getTargetNodeId()) != null)
             .max(Comparator.comparing(it -> !VolumeJobs.isLost(state, it.getTargetNodeId())))
             .orElse(null);
-    var swaps = job.getSpare() && takesPart(state, source);
+    var swaps = job.getSpare() && state.node(source) != null;
     if (staying != null && !(swaps && VolumeJobs.isLost(state, staying.getTargetNodeId()))) {
       job.setNextStandby(next.setNodeId(staying.getTargetNodeId()).setBaseId(staying.getId()));
     } else if (swaps) {
       job.setNextStandby(next.setNodeId(source).setBaseId(job.getId()));
     }
     return job;
-  }
-
-  private static boolean takesPart(ClusterState state, String nodeId) {
-    var node = state.node(nodeId);
-    return node != null && FeatureLevels.level(node) >= Feature.FEATURE_MEANINGS_VALUE;
   }
 
   /// Returns the successor of a job whose claims have switched; null if it exists or can't begin.

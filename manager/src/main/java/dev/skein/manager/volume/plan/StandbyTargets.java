@@ -66,7 +66,7 @@ public final class StandbyTargets {
             .setTargetNodeId(nodeId)
             .addAllVolumes(group.volumes())
             .addAllClaims(group.claims())
-            .setDisk(VolumeJobRules.disk(state, group))
+            .setDisk(group.disk(state))
             .setStandby(settings);
     return VolumeJobs.entering(standby.build(), VolumeJobPhase.VOLUME_JOB_PHASE_COPYING, now);
   }
@@ -91,7 +91,7 @@ public final class StandbyTargets {
         || (room(node) == 0 && standby.getDisk().isEmpty());
   }
 
-  /// An older node does not tell its room, and counts as having little.
+  /// A node that doesn't report its free space counts as having little.
   static long room(Node node) {
     var description = node.getDescription();
     return description.hasVolumeRoom() ? description.getVolumeRoom() : 1;
@@ -158,11 +158,9 @@ public final class StandbyTargets {
 
   private @Nullable String obstacle(VolumeGroup group) {
     var owner = state.node(group.nodeId());
-    var lack =
-        owner == null || NodeStates.isDown(owner) ? "it is down" : MoveTargets.lack(owner, TYPE);
-    if (lack != null) {
-      return "node %s has the volume, but %s"
-          .formatted(VolumeJobs.nodeName(state, group.nodeId()), lack);
+    if (owner == null || NodeStates.isDown(owner)) {
+      return "node %s has the volume, but it is down"
+          .formatted(VolumeJobs.nodeName(state, group.nodeId()));
     }
     return room > 0
         ? group.obstacle(VolumeGroup.Need.MOVE)

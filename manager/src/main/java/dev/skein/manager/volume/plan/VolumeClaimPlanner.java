@@ -8,10 +8,8 @@ import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Service;
@@ -223,13 +221,11 @@ public record VolumeClaimPlanner(BiPredicate<Service, Node> allows) implements P
     return node == null ? List.of() : node.getDescription().getVolumes().getWithDataList();
   }
 
-  /// The volumes and paths that a started task claims. Older managers know only named volumes.
+  /// The volumes and paths that a started task claims.
   private static List<String> sources(
       ClusterState state, Service service, TaskSpec spec, Task task) {
     var sources = new ArrayList<>(VolumeLocator.volumesOf(spec));
-    if (FeatureLevels.level(state.cluster()) >= Feature.FEATURE_PROJECTS_VALUE) {
-      sources.addAll(VolumeLocator.pathsOf(state, service, spec));
-    }
+    sources.addAll(VolumeLocator.pathsOf(state, service, spec));
     if (VolumeLocator.handsOn(state, service)) {
       sources.addAll(
           VolumeLocator.anonymous(service, task.getSlot(), withData(state, task.getNodeId())));

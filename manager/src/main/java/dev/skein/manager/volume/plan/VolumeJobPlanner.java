@@ -27,7 +27,6 @@ import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.cluster.WatchedTime;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
@@ -231,7 +230,7 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
               ? job.getClaimsList()
               : List.<VolumeClaim>of();
       next.clearClaims().addAllClaims(VolumeClaimPlanner.merged(own, group.claims()));
-      if (MessageCodes.of(job) == VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS) {
+      if (job.getMessageCode() == VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS) {
         next.clearMessage().clearMessageCode();
       }
       // A task that has only just started must find its data if the job is undone.
@@ -284,9 +283,7 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
         var message = ReleasedSentences.AWAITS_REPLICAS + service.getSpec().getName();
         if (job.getMessage().isEmpty()) {
           var waiting = job.toBuilder().setMessage(message);
-          if (MessageCodes.areStored(state.cluster())) {
-            waiting.setMessageCode(VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS);
-          }
+          waiting.setMessageCode(VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS);
           plan.update(waiting.build());
         } else if (isPast(Times.instant(job.getUpdatedAt()), PATIENCE)) {
           if (!isLimited) {

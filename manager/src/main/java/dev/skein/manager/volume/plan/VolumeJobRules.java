@@ -10,13 +10,10 @@ import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.StandbySettings;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
@@ -32,7 +29,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Decides whether a job may begin or be cancelled. Of two jobs for one volume that were allowed at
@@ -63,10 +59,6 @@ public final class VolumeJobRules {
   /// @param group on the source. For a restore without a source, on the node with the empty id
   /// @throws Rejection with a sentence for users
   public VolumeJob begin(VolumeJob.Builder draft, VolumeGroup group) throws Rejection {
-    if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_MACHINES_VALUE) {
-      throw Rejection.precondition(
-          "moving and backing up volumes needs a newer skein on all managers: upgrade them first");
-    }
     if (state.objects(Kinds.VOLUME_JOB).size() + begun >= Kinds.VOLUME_JOB.limit()) {
       throw Rejection.precondition(
           "the cluster has its limit of %d jobs on volumes: wait until some have ended",
@@ -84,7 +76,7 @@ public final class VolumeJobRules {
       draft.clearSpare();
     }
     if (!draft.getTargetNodeId().isEmpty()) {
-      draft.setDisk(disk(state, group));
+      draft.setDisk(group.disk(state));
     }
     var isRestore = draft.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE;
     var job =
@@ -117,30 +109,17 @@ public final class VolumeJobRules {
   /// A move goes on from a complete standby on its target. Before its first round the owner may
   /// have no lease, and a round of a failed move would allow a failover without one.
   private void chooseMethod(VolumeJob.Builder move, VolumeGroup group) {
-    var isCurrent = FeatureLevels.level(state.cluster()) >= Feature.FEATURE_MEANINGS_VALUE;
-    var hasRounds =
-        isCurrent
-            && Stream.of(group.nodeId(), move.getTargetNodeId())
-                .map(state::node)
-                .allMatch(node -> node != null && MoveTargets.movesByRounds(node));
     VolumeStandbys.of(state, group.nodeId(), group.volumes()).stream()
         .filter(standby -> standby.getTargetNodeId().equals(move.getTargetNodeId()))
         .filter(standby -> standby.getVolumesList().equals(move.getVolumesList()))
-        .filter(standby -> standby.hasRound() && (hasRounds || !move.getVerifyAll()))
+        .filter(VolumeJob::hasRound)
         .findFirst()
         .ifPresent(standby ->
             move.setStandbyId(standby.getId())
                 .setBaseId(standby.getBaseId())
                 .setPredates(standby.getPredates()));
-    move.setByRounds(hasRounds && move.getStandbyId().isEmpty());
-    move.setSpare(move.getSpare() && isCurrent && VolumeStandbys.settings(state, group) != null);
-  }
-
-  /// Returns the `disk` of a job that brings the group's volumes to a node.
-  static String disk(ClusterState state, VolumeGroup group) {
-    return FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE
-        ? ""
-        : group.disk(state);
+    move.setByRounds(move.getStandbyId().isEmpty());
+    move.setSpare(move.getSpare() && VolumeStandbys.settings(state, group) != null);
   }
 
   /// Returns a new live migration, to be created in the state. Only this method decides whether a
@@ -213,8 +192,7 @@ public final class VolumeJobRules {
   }
 
   /// Returns the job as cancelled.
-  public static VolumeJob cancelled(ClusterState state, VolumeJob job, Instant now)
-      throws Rejection {
+  public static VolumeJob cancelled(VolumeJob job, Instant now) throws Rejection {
     if (StandbySettings.isStandby(job) && !VolumeJobs.isFinished(job)) {
       throw Rejection.precondition(
           "job %s is a standby, which lasts as long as its setting: end it with \"skein service"
@@ -228,9 +206,7 @@ public final class VolumeJobRules {
           VolumeJobs.isFinished(job) ? "it has ended" : "the new copy is the volume already");
     }
     var failed = VolumeJobs.failed(job, ReleasedSentences.CANCELLED, now);
-    return MessageCodes.areStored(state.cluster())
-        ? failed.toBuilder().setMessageCode(VolumeJobCode.VOLUME_JOB_CODE_CANCELLED).build()
-        : failed;
+    return failed.toBuilder().setMessageCode(VolumeJobCode.VOLUME_JOB_CODE_CANCELLED).build();
   }
 
   private @Nullable String otherJob(VolumeJob job) {
@@ -278,25 +254,13 @@ public final class VolumeJobRules {
       return "node %s, which has the volume, %s"
           .formatted(name, source == null ? "was removed" : "is down");
     }
-    if (job.getOutsideCount() > 0 && FeatureLevels.level(source) < Feature.FEATURE_MEANINGS_VALUE) {
-      return "node %s is too old to back up binds: update skein there".formatted(name);
-    } else if (job.getOutsideCount() > 0 && VolumeJobs.stopsTasks(job)) {
+    if (job.getOutsideCount() > 0 && VolumeJobs.stopsTasks(job)) {
       return VolumeBackupRules.NO_STOP_WITH_INCLUDE;
     }
     // A source that only gives up its copy runs no program.
-    var isPassive =
-        job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE
-            && changesNode(job)
-            && FeatureLevels.level(source) >= Feature.FEATURE_MACHINES_VALUE;
-    var lack = isPassive ? null : lack(source, job);
+    var isPassive = job.getType() == VolumeJobType.VOLUME_JOB_TYPE_RESTORE && changesNode(job);
+    var lack = isPassive ? null : MoveTargets.lack(source, method(job));
     return lack == null ? null : "node %s has the volume, but %s".formatted(name, lack);
-  }
-
-  private static @Nullable String lack(Node node, VolumeJob job) {
-    var lack = MoveTargets.lack(node, method(job));
-    return lack == null && method(job) == VolumeJobType.VOLUME_JOB_TYPE_MOVE && !job.getByRounds()
-        ? MoveTargets.lackOf("rsync", node)
-        : lack;
   }
 
   /// Returns the type of job whose programs copy this job's data.
@@ -350,6 +314,6 @@ public final class VolumeJobRules {
       VolumeJob job, VolumeGroup group, Node target, MoveTargets targets) {
     var node = StandbySettings.isFailover(job) ? NodeStates.asActive(target) : target;
     var refusal = targets.refusal(group, node, method(job));
-    return refusal != null || job.getVolumesCount() == 0 ? refusal : lack(node, job);
+    return refusal != null || job.getVolumesCount() == 0 ? refusal : MoveTargets.lack(node, method(job));
   }
 }

@@ -9,17 +9,14 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.upgrade.state.Reboots;
-import dev.skein.manager.volume.lease.LeaseVerdicts;
 import dev.skein.manager.volume.state.OwnerOutage;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.StandbySettings;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.VolumeJob;
@@ -140,14 +137,10 @@ public final class VolumeStandbyPlanner implements Planner {
     private boolean isFenced(VolumeJob standby) {
       var owner = state.node(standby.getSourceNodeId());
       var target = state.node(standby.getTargetNodeId());
-      if (owner == null
-          || !standby.hasRound()
-          || NodeStates.isDown(owner)
-          || FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE) {
+      if (owner == null || !standby.hasRound() || NodeStates.isDown(owner)) {
         return false;
       } else if (NodeStates.isRestarting(owner)) {
-        var isLong = target != null && LeaseVerdicts.mayBeLong(owner, target);
-        var lease = isLong ? StandbySettings.LONG_LEASE : StandbySettings.LEASE;
+        var lease = target != null ? StandbySettings.LONG_LEASE : StandbySettings.LEASE;
         return !isRecent(owner.getStatus().getSince(), lease);
       }
       return VolumeStandbys.takeovers(state, standby)

@@ -15,11 +15,9 @@ import dev.skein.manager.volume.state.OwnerOutage;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.model.volume.StandbyText;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.StandbyStatus;
 import dev.skein.proto.v1.Task;
@@ -52,8 +50,7 @@ public record StandbyProblems(ClusterState state, Instant now) {
 
   /// The standby's node and the quorum are the two that renew a lease, and here they fail together.
   private Stream<Problem> freezeRisks() {
-    if (!Reboots.hasNoSpareManager(state)
-        || FeatureLevels.level(state.cluster()) < Feature.FEATURE_MEANINGS_VALUE) {
+    if (!Reboots.hasNoSpareManager(state)) {
       return Stream.empty();
     }
     return VolumeStandbys.all(state).stream()

@@ -351,7 +351,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
     @Override
     public AdmissionResult decide(ClusterState state) throws Rejection {
       var job =
-          VolumeJobRules.cancelled(state, ObjectLookup.object(state, Kinds.VOLUME_JOB, ref), now);
+          VolumeJobRules.cancelled(ObjectLookup.object(state, Kinds.VOLUME_JOB, ref), now);
       return AdmissionResult.of(job.getId(), ChangeSets.update(Kinds.VOLUME_JOB, job));
     }
   }

@@ -10,11 +10,9 @@ import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.manager.volume.state.VolumeReferences;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.CopyRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.VolumeInventory;
@@ -109,10 +107,7 @@ public record CopyNodeSelector(VolumeQueries questions) implements ExecBroker.Vo
   /// the most room.
   static Node choose(ClusterState state, String name, Map<String, VolumeInventory> inventories)
       throws Rejection {
-    Predicate<Node> suits =
-        node ->
-            inventories.containsKey(node.getId())
-                && FeatureLevels.level(node) >= Feature.FEATURE_PROJECTS_VALUE;
+    Predicate<Node> suits = node -> inventories.containsKey(node.getId());
     for (var service : VolumeReferences.services(state)) {
       var slot =
           VolumeReferences.mounted(service, service.getSpec(), Node.getDefaultInstance()).get(name);

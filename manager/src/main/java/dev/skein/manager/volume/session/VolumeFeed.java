@@ -14,13 +14,11 @@ import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskImages;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.proto.v1.VolumeOrder;
@@ -97,10 +95,8 @@ public final class VolumeFeed implements NodeFeed {
 
   @Override
   public void opened(String nodeId, int featureLevel) {
-    if (featureLevel >= Feature.FEATURE_MACHINES_VALUE) {
-      subscribed.add(nodeId);
-      send(nodeId);
-    }
+    subscribed.add(nodeId);
+    send(nodeId);
   }
 
   @Override
@@ -282,7 +278,8 @@ public final class VolumeFeed implements NodeFeed {
     var isStandby = StandbySettings.isStandby(job);
     var order =
         VolumeOrder.newBuilder().setJob(isStandby ? StandbySettings.withoutRounds(job) : job);
-    order.setRestartsEarly(FeatureLevels.level(state.cluster()) >= Feature.FEATURE_PROJECTS_VALUE);
+    // Without this, a 0.9.0 node keeps the tasks of a backup stopped during the upload.
+    order.setRestartsEarly(true);
     var source = state.node(job.getSourceNodeId());
     order.setSourceName(VolumeJobs.nodeName(state, job.getSourceNodeId()));
     order.setTargetName(VolumeJobs.nodeName(state, job.getTargetNodeId()));

@@ -11,9 +11,7 @@ import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.session.feed.NodeSender;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.session.feed.RequestBroker;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.VolumeAnswer;
 import dev.skein.proto.v1.VolumeAnswersGrpc;
@@ -104,10 +102,6 @@ public final class VolumeQueries extends VolumeAnswersGrpc.VolumeAnswersImplBase
 
   private CompletableFuture<VolumeAnswer> send(
       Node node, VolumeQuestion.Builder asked, Duration patience) {
-    if (FeatureLevels.level(node) < Feature.FEATURE_MACHINES_VALUE) {
-      return CompletableFuture.completedFuture(
-          error("it runs an older version: update skein there"));
-    }
     var request =
         requests.send(
             node.getId(), id -> DispatcherMessage.newBuilder().setVolumeQuestion(asked.setId(id)));

@@ -4,12 +4,9 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.model.volume.BackupSettings;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.Version;
 import dev.skein.proto.v1.VolumeJob;
@@ -65,9 +62,7 @@ final class VolumeReportWriter {
   /// Marks the tasks of a backup as frozen, or removes their marks.
   private static List<Change> freezes(
       ClusterState state, VolumeJob job, @Nullable VolumeReport report, Instant now) {
-    if (report == null
-        || job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP
-        || FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE) {
+    if (report == null || job.getType() != VolumeJobType.VOLUME_JOB_TYPE_BACKUP) {
       return List.of();
     }
     var isFrozen = report.getProgress().getFrozen() && !VolumeJobs.isFinished(job);
@@ -175,7 +170,7 @@ final class VolumeReportWriter {
     if (StandbySettings.isStandby(job) && !VolumeJobs.isFinished(job)) {
       var standby = RoundReports.withRound(job, report, now);
       var code =
-          report.getNoRoom() && MessageCodes.areStored(state.cluster())
+          report.getNoRoom()
               ? VolumeJobCode.VOLUME_JOB_CODE_NO_ROOM
               : VolumeJobCode.VOLUME_JOB_CODE_UNSPECIFIED;
       return error.isEmpty()

@@ -1,8 +1,6 @@
 package dev.skein.manager.volume.state;
 
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import java.util.regex.Pattern;
 
@@ -21,10 +19,9 @@ public final class DeletedVolumes {
   }
 
   /// Whether the node is known not to have the volume. The list of a node that is down may be
-  /// outdated, and an older node does not say when a disk is missing.
+  /// outdated.
   public static boolean isAbsent(Node node, String volume) {
     return NodeStates.isReady(node)
-        && FeatureLevels.level(node) >= Feature.FEATURE_HOUSEKEEPING_VALUE
         && node.getDescription().hasVolumes()
         && !node.getDescription().getVolumes().getIncomplete()
         && !isListed(node, volume)

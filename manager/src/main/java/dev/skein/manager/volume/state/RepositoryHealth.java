@@ -1,8 +1,6 @@
 package dev.skein.manager.volume.state;
 
 import dev.skein.common.time.Times;
-import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Repository;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -18,14 +16,12 @@ public record RepositoryHealth(Repository repository, Instant now) {
   /// A failed check is repeated after this time, and a check that is this late is overdue.
   private static final Duration GRACE = Duration.ofHours(6);
 
-  /// Returns the repositories that a node has opened, or none if the cluster is too old.
+  /// Returns the repositories that a node has opened.
   public static List<RepositoryHealth> all(ClusterState state, Instant now) {
-    return FeatureLevels.level(state.cluster()) < Feature.FEATURE_PROJECTS_VALUE
-        ? List.of()
-        : state.objects(Kinds.REPOSITORY).values().stream()
-            .filter(it -> !it.getResticId().isEmpty())
-            .map(it -> new RepositoryHealth(it, now))
-            .toList();
+    return state.objects(Kinds.REPOSITORY).values().stream()
+        .filter(it -> !it.getResticId().isEmpty())
+        .map(it -> new RepositoryHealth(it, now))
+        .toList();
   }
 
   public String name() {

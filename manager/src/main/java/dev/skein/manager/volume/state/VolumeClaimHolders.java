@@ -1,10 +1,8 @@
 package dev.skein.manager.volume.state;
 
 import dev.skein.common.time.Times;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Cluster;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeState;
@@ -71,10 +69,7 @@ public final class VolumeClaimHolders {
   /// keeps none. The disk of an ephemeral node is not expected back.
   public static @Nullable Cluster afterRemoval(ClusterState state, Node node) {
     var cluster = state.cluster();
-    if (cluster == null
-        || node.getVolumeClaimsCount() == 0
-        || node.getSpec().getEphemeral()
-        || FeatureLevels.level(cluster) < Feature.FEATURE_MACHINES_VALUE) {
+    if (cluster == null || node.getVolumeClaimsCount() == 0 || node.getSpec().getEphemeral()) {
       return null;
     }
     return withRemoved(cluster, node);

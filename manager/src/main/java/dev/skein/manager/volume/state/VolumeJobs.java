@@ -5,7 +5,6 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.cluster.WatchedTime;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
@@ -227,7 +226,7 @@ public final class VolumeJobs {
 
   /// Whether the job has failed because a user has cancelled it.
   public static boolean isCancelled(VolumeJob job) {
-    return MessageCodes.of(job) == VolumeJobCode.VOLUME_JOB_CODE_CANCELLED;
+    return job.getMessageCode() == VolumeJobCode.VOLUME_JOB_CODE_CANCELLED;
   }
 
   /// A node's name, or its id if it is forgotten.

@@ -4,7 +4,6 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.plan.MeasuredDemand;
 import dev.skein.manager.plan.World;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Consolidation;
 import dev.skein.proto.v1.ConsolidationQuery;
@@ -46,9 +45,7 @@ final class Fleet {
       world.node(
           name,
           node -> {
-            node.getDescriptionBuilder()
-                .setFeatureLevel(FeatureLevels.PROGRAM)
-                .addCapabilities(Capability.newBuilder().setName("rsync").setAvailable(true));
+            node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
             return node;
           });
       ownLoads.put(name, cpus(0, 0));

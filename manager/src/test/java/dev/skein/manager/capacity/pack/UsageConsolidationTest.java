@@ -186,23 +186,20 @@ class UsageConsolidationTest {
   }
 
   @Test
-  void aVolumeNeedsRsyncRoomAndItsName() {
+  void aVolumeNeedsRoomAndItsName() {
     var fleet =
-        new Fleet("a", "b", "c", "d", "e")
-            .managers("a", "b", "c", "d")
+        new Fleet("a", "b", "c", "e")
+            .managers("a", "b", "c")
             .run(mounting("db", "data"), cpus(0.5, 0.5), "e")
             .stores("e", "data", 5_000)
             .stores("a", "data", 1);
     fleet.disks.put("b", VolumeInventory.newBuilder().setFreeBytes(4_000).build());
     fleet.disks.remove("c");
-    fleet.world.node(
-        "d", node -> node.setDescription(node.getDescription().toBuilder().removeCapabilities(1)));
     assertThat(fleet.reason("e"))
         .contains(
             "a: it has another volume of the same name",
             "b: too little disk space",
-            "c: its free disk space is not known",
-            "d: it can't run rsync");
+            "c: its free disk space is not known");
   }
 
   @Test

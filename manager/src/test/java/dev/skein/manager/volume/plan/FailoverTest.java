@@ -196,7 +196,7 @@ class FailoverTest {
   @Test
   void aCancelHoldsForTheWholeOutageAndNoLonger() throws Rejection {
     lose();
-    var cancelled = VolumeJobRules.cancelled(world.state(), failover(), world.now());
+    var cancelled = VolumeJobRules.cancelled(failover(), world.now());
     world.change(
         ChangeSets.update(
             Kinds.VOLUME_JOB,

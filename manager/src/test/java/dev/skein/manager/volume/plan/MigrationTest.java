@@ -192,8 +192,6 @@ class MigrationTest {
           assertRefused(task, "a", reason);
           assertRefused(task, "", reason);
         });
-    world.nodes("old");
-    assertRefused(task, "old", "too old");
     assertRefused(task, "z", "there already");
   }
 
@@ -264,7 +262,6 @@ class MigrationTest {
     spec.getModeBuilder().getReplicatedBuilder().setReplicas(2);
     lab.start(spec);
     startBeside(machine("erp", "disk"));
-    List.of("z", "a").forEach(lab::installRsync);
     var ids = world.state().tasks().keys();
     drain(Duration.ZERO, true);
 
@@ -281,7 +278,6 @@ class MigrationTest {
   void aDrainPausesTriesAnotherTargetAndAtLastMovesTheMachineCold() {
     var task = startBeside(machine("erp", "disk"));
     lab.join("b", _ -> {});
-    List.of("z", "a", "b").forEach(lab::installRsync);
     drain(Duration.ofHours(1), true);
     var targets = new ArrayList<String>();
     for (var attempt = 0; attempt < 2; attempt++) {

@@ -29,7 +29,7 @@ public final class VmWorld {
     join("z", _ -> {});
   }
 
-  /// Adds a node that runs machines, but has no rsync.
+  /// Adds a node that runs machines.
   public void join(String name, Consumer<VmSupport.Builder> edit) {
     join(world, name, edit);
   }
@@ -51,10 +51,6 @@ public final class VmWorld {
                   .setUefi(true));
           return node;
         });
-  }
-
-  public void installRsync(String name) {
-    VolumeWorld.join(world, name);
   }
 
   public static ServiceSpec.Builder machine(String name, String... volumes) {

@@ -8,14 +8,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.backup.RestoredState;
+import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.volume.BackupSettings;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.Cluster;
@@ -24,7 +23,6 @@ import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeJob;
-import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
 import dev.skein.state.Kinds;
@@ -34,8 +32,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /// The schedule of backups, and what [VolumeBackupStates] says of them.
 class VolumeBackupPlannerTest {
@@ -99,28 +95,22 @@ class VolumeBackupPlannerTest {
         .containsExactly(world.now());
   }
 
-  @ParameterizedTest
-  @CsvSource({"6, PT5M, PT6H", "7, PT10S, PT2M"})
-  void aScheduleKeepsThePauseLimitOfItsRelease(int level, String freeze, String stop) {
-    world.change(ChangeSets.update(cluster().toBuilder().setFeatureLevel(level).build()));
+  @Test
+  void aScheduleOfAnOldServiceKeepsItsLongPauseLimit() {
     var stopping = hourly("stopping", "b");
     stopping.getVolumeBackupBuilder().setConsistency(BackupConsistency.BACKUP_CONSISTENCY_STOP);
-    world.create(hourly("freezing", "a")).create(stopping).work().pass(ofHours(1));
-    assertThat(limits()).containsExactlyInAnyOrder("freezing " + freeze, "stopping " + stop);
-    finish();
-
-    var raised = KeptDefaults.raised(cluster(), FeatureLevels.PROGRAM, world.now());
-    world.change(ChangeSets.update(raised.build()));
+    world.create(hourly("freezing", "a")).create(stopping).work();
+    var until = Times.timestamp(world.now());
+    world.change(ChangeSets.update(cluster().toBuilder().setFormerDefaultsUntil(until).build()));
     world.pass(ofMinutes(1)).create(hourly("new", "c")).work().pass(ofHours(1));
-    assertThat(limits())
-        .containsExactlyInAnyOrder("freezing " + freeze, "stopping " + stop, "new PT10S");
+    assertThat(limits()).containsExactlyInAnyOrder("freezing PT5M", "stopping PT6H", "new PT10S");
   }
 
   @Test
-  void aPauseLimitThatIsGivenWinsOverTheFormerOne() {
+  void aPauseLimitThatIsGivenWinsOverTheLongOne() {
     var config = hourly("db", "data").getVolumeBackupBuilder();
     config.getPauseLimitBuilder().setSeconds(3);
-    assertThat(BackupSettings.withFormerLimit(config.build())).isEqualTo(config.build());
+    assertThat(OldDefaults.withLongPauseLimit(config.build())).isEqualTo(config.build());
   }
 
   private Cluster cluster() {
@@ -129,10 +119,8 @@ class VolumeBackupPlannerTest {
 
   /// The limits that a node applies to the running backups.
   private List<String> limits() {
-    var order = VolumeOrder.newBuilder().setRestartsEarly(cluster().getFeatureLevel() >= 7);
     return jobs().stream()
         .filter(job -> !VolumeJobs.isFinished(job))
-        .map(job -> BackupSettings.orderedJob(order.setJob(job).build()))
         .map(job -> job.getBackupService() + " " + BackupSettings.pauseLimit(job.getBackup()))
         .toList();
   }

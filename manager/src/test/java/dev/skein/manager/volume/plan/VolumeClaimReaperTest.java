@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.volume.session.VolumeReportSanitizer;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeVolumeNames;
 import dev.skein.proto.v1.VolumeClaim;
@@ -70,7 +69,7 @@ class VolumeClaimReaperTest {
   }
 
   @Test
-  void onlyTheCompleteListOfACurrentAndReadyNodeProvesADeletion() {
+  void onlyTheCompleteListOfAReadyNodeProvesADeletion() {
     leaveVolume();
     report("a", NodeVolumeNames.newBuilder().setIncomplete(true));
     assertThat(claims("a")).hasSize(1);
@@ -79,13 +78,7 @@ class VolumeClaimReaperTest {
     list("a");
     assertThat(claims("a")).hasSize(1);
 
-    var older = Feature.FEATURE_WORKLOADS_VALUE;
-    world.node(
-        "a", it -> it.setDescription(it.getDescription().toBuilder().setFeatureLevel(older)));
     world.nodeState("a", NodeState.NODE_STATE_READY).work();
-    assertThat(claims("a")).hasSize(1);
-
-    VolumeWorld.join(world, "a");
     world.changeLeader().work();
     assertThat(claims("a")).isEmpty();
   }

@@ -48,8 +48,6 @@ import java.util.stream.Gatherers;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /// The replica `db.1`, which is never restarted, begins on node `z`.
 class VolumeJobPlannerTest {
@@ -252,10 +250,8 @@ class VolumeJobPlannerTest {
     assertThat(job().getMessage()).startsWith("node z is back");
   }
 
-  @ParameterizedTest
-  @CsvSource({"7, VOLUME_JOB_CODE_UNSPECIFIED", "8, VOLUME_JOB_CODE_AWAITS_REPLICAS"})
-  void aMoveWaitsForTheBudgetAndGivesUpInTheEnd(int level, VolumeJobCode code) throws Rejection {
-    world.featureLevel(level);
+  @Test
+  void aMoveWaitsForTheBudgetAndGivesUpInTheEnd() throws Rejection {
     world.update("db", spec -> spec.setMaxUnavailable(1));
     world.drain("a").scale("db", 2).work().scale("db", 1).work();
     world.availability("a", NodeAvailability.NODE_AVAILABILITY_ACTIVE);
@@ -270,7 +266,7 @@ class VolumeJobPlannerTest {
     world.passWorking(Duration.ofMinutes(9));
     assertThat(job().getPhase()).isEqualTo(VOLUME_JOB_PHASE_COPYING);
     assertThat(job().getMessage()).isEqualTo("waiting for the missing replicas of service db");
-    assertThat(job().getMessageCode()).isEqualTo(code);
+    assertThat(job().getMessageCode()).isEqualTo(VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS);
     world.passWorking(Duration.ofMinutes(1));
     assertThat(job().getPhase()).isEqualTo(VOLUME_JOB_PHASE_FAILED);
     assertThat(job().getMessageCode()).isEqualTo(VolumeJobCode.VOLUME_JOB_CODE_UNSPECIFIED);
@@ -281,29 +277,23 @@ class VolumeJobPlannerTest {
     reach(VOLUME_JOB_PHASE_DONE);
   }
 
-  @ParameterizedTest
-  @CsvSource({
-    "VOLUME_JOB_CODE_AWAITS_REPLICAS, other words",
-    "VOLUME_JOB_CODE_UNSPECIFIED, waiting for the missing replicas of service db"
-  })
-  void aMoveThatGoesOnNoLongerSaysThatItWaits(VolumeJobCode code, String message) throws Rejection {
+  @Test
+  void aMoveThatGoesOnNoLongerSaysThatItWaits() throws Rejection {
     move();
-    var waiting = job().toBuilder().setMessageCode(code).setMessage(message);
+    var waiting = job().toBuilder().setMessageCode(VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS);
+    waiting.setMessage("other words");
     world.change(ChangeSets.update(Kinds.VOLUME_JOB, waiting.build()));
     reach(VOLUME_JOB_PHASE_DONE);
     assertThat(job().getMessage()).isEmpty();
     assertThat(job().getMessageCode()).isEqualTo(VolumeJobCode.VOLUME_JOB_CODE_UNSPECIFIED);
   }
 
-  @ParameterizedTest
-  @CsvSource({"7, VOLUME_JOB_CODE_UNSPECIFIED", "8, VOLUME_JOB_CODE_CANCELLED"})
-  void aCancellationHasItsCodeOnceAllManagersKnowCodes(int level, VolumeJobCode code)
-      throws Rejection {
-    world.featureLevel(level);
+  @Test
+  void aCancellationHasItsCode() throws Rejection {
     move();
-    var cancelled = VolumeJobRules.cancelled(world.state(), job(), world.now());
+    var cancelled = VolumeJobRules.cancelled(job(), world.now());
     assertThat(cancelled.getMessage()).isEqualTo("cancelled");
-    assertThat(cancelled.getMessageCode()).isEqualTo(code);
+    assertThat(cancelled.getMessageCode()).isEqualTo(VolumeJobCode.VOLUME_JOB_CODE_CANCELLED);
     assertThat(VolumeJobViews.of(world.state(), cancelled).getJob().getMessageCode())
         .isEqualTo(VolumeJobCode.VOLUME_JOB_CODE_UNSPECIFIED);
   }
@@ -335,7 +325,7 @@ class VolumeJobPlannerTest {
       if (name.equals("cancelled")) {
         world.change(
             ChangeSets.update(
-                Kinds.VOLUME_JOB, VolumeJobRules.cancelled(world.state(), job(), world.now())));
+                Kinds.VOLUME_JOB, VolumeJobRules.cancelled(job(), world.now())));
       } else {
         reach(VOLUME_JOB_PHASE_DONE);
       }

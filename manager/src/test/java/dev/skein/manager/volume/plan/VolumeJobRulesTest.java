@@ -97,7 +97,7 @@ class VolumeJobRulesTest {
         .hasMessageStartingWith("the move of volume v to node a (job 1) has not ended");
 
     var cancelled =
-        VolumeJobRules.cancelled(world.state(), VolumeWorld.job(world, "1"), world.now());
+        VolumeJobRules.cancelled(VolumeWorld.job(world, "1"), world.now());
     world.change(ChangeSets.update(Kinds.VOLUME_JOB, cancelled));
     move("3", "v", "a");
   }

@@ -29,6 +29,7 @@ import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.NodeAilment;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodePart;
+import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StandbyConfig;
@@ -168,13 +169,12 @@ class VolumeStandbyPlannerTest {
 
   @Test
   void theReasonsAreNamedIfNoNodeCanHoldAStandby() {
-    world.node(
-        "b", node -> node.setDescription(node.getDescription().toBuilder().setFeatureLevel(6)));
+    world.nodeState("b", NodeState.NODE_STATE_DOWN);
     world.removeNode("a");
     assertThat(standbys()).isEmpty();
     assertThat(
             new StandbyTargets(world.state()).whyNone(VolumeGroup.of(world.state(), "z", "data")))
-        .isEqualTo("no node can hold it (b: its program is too old: update skein there)");
+        .isEqualTo("no node can hold it (b: the node is not ready)");
   }
 
   @Test
@@ -373,7 +373,7 @@ class VolumeStandbyPlannerTest {
 
   @Test
   void aStandbyCannotBeCancelled() {
-    assertThatThrownBy(() -> VolumeJobRules.cancelled(world.state(), standby(), world.now()))
+    assertThatThrownBy(() -> VolumeJobRules.cancelled(standby(), world.now()))
         .hasMessageContaining("--standby=false");
   }
 

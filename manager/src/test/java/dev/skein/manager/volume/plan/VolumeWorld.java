@@ -41,7 +41,6 @@ public final class VolumeWorld {
         node -> {
           node.getDescriptionBuilder()
               .setFeatureLevel(FeatureLevels.PROGRAM)
-              .addCapabilities(Capability.newBuilder().setName("rsync").setAvailable(true))
               .addCapabilities(Capability.newBuilder().setName("restic").setAvailable(true));
           return node;
         });

@@ -139,18 +139,13 @@ class CheckpointRequestsTest {
     }
     assertThatThrownBy(() -> take(of("db").setPauseLimit(Times.proto(Duration.ZERO))))
         .hasMessageContaining("whole seconds");
+    assertThatThrownBy(() -> take(of("db").setPauseLimit(Times.proto(Duration.ofSeconds(601)))))
+        .hasMessageContaining("from 1s to 600s");
     assertThatThrownBy(() -> revert("db")).hasMessageContaining("db has no checkpoint");
   }
 
   @Test
-  void aNodeThatIsOldOrDownTakesNone() {
-    world.node(
-        "z",
-        node -> {
-          node.getDescriptionBuilder().setFeatureLevel(6);
-          return node;
-        });
-    assertThatThrownBy(() -> take(of("db"))).hasMessageContaining("too old");
+  void aNodeThatIsDownTakesNone() {
     world.nodeState("z", NodeState.NODE_STATE_DOWN);
     assertThatThrownBy(() -> take(of("db"))).hasMessageContaining("is down");
   }

@@ -9,6 +9,7 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.access.Principals;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterVolumeList;
@@ -78,13 +79,13 @@ class ClusterVolumeServiceTest {
 
   @BeforeEach
   void cluster() {
-    commit(ChangeSets.create(Cluster.newBuilder().setId("c").setFeatureLevel(6).build()));
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
+    commit(ChangeSets.create(cluster.build()));
     for (var id : List.of("n1", "n2")) {
       var node = Node.newBuilder().setId(id);
       node.getStatusBuilder().setState(NodeState.NODE_STATE_READY);
       node.getSpecBuilder().setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE);
-      var description = node.getDescriptionBuilder().setHostname(id).setFeatureLevel(6);
-      description.addCapabilitiesBuilder().setName("rsync").setAvailable(true);
+      node.getDescriptionBuilder().setHostname(id).setFeatureLevel(FeatureLevels.PROGRAM);
       commit(ChangeSets.create(node.build()));
       disks.put(id, VolumeInventory.newBuilder().setFreeBytes(1 << 30).setFreeFiles(1_000));
     }
@@ -223,9 +224,6 @@ class ClusterVolumeServiceTest {
 
   @Test
   void aCopyMakesNoSecondVolumeWhileTheNodeOfTheFirstIsSilent() throws Exception {
-    commit(
-        ChangeSets.update(
-            requireNonNull(store.state().cluster()).toBuilder().setFeatureLevel(7).build()));
     change("n1", node -> node.getDescriptionBuilder().getVolumesBuilder().addWithData("seeds"));
     disks.remove("n1");
     var selector = new CopyNodeSelector(questions);
@@ -262,8 +260,6 @@ class ClusterVolumeServiceTest {
     refused(request(), "has driver options");
     disks.remove("n2");
     refused(request(), "node n2: it is down");
-    change("n2", node -> node.getDescriptionBuilder().clearCapabilities());
-    refused(request(), "install the package rsync");
     change(
         "n2",
         node -> node.getSpecBuilder().setAvailability(NodeAvailability.NODE_AVAILABILITY_PAUSE));
@@ -314,10 +310,6 @@ class ClusterVolumeServiceTest {
 
   /// Node n2 has a standby whose latest round, if any, is 40 s old.
   private void standby(int rounds) {
-    var cluster = requireNonNull(store.state().cluster()).toBuilder().setFeatureLevel(7);
-    commit(ChangeSets.update(cluster.build()));
-    List.of("n1", "n2")
-        .forEach(id -> change(id, it -> it.getDescriptionBuilder().setFeatureLevel(7)));
     var job = VolumeJob.newBuilder().setId("standby").addVolumes("data");
     job.setType(VolumeJobType.VOLUME_JOB_TYPE_STANDBY).setSourceNodeId("n1").setTargetNodeId("n2");
     job.setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_COPYING);

@@ -47,7 +47,6 @@ class MigrationAdmissionTest {
   void aMachineWithVolumesMovesWithThem() throws Rejection {
     var task = lab.start(VmWorld.machine("erp", "disk"));
     lab.join("a", VmSupport.Builder::clearCpuModels);
-    List.of("z", "a").forEach(lab::installRsync);
 
     assertThatThrownBy(() -> migrate(task, false)).hasMessageContainingAll("CPU model", "--cold");
     assertThat(migrate(task, true)).singleElement().asString().contains("has to stop");
@@ -61,11 +60,9 @@ class MigrationAdmissionTest {
     spec.getTaskTemplateBuilder().getContainerSpecBuilder().getMountsBuilder(0).setTarget("/");
     var task = lab.start(spec);
     lab.join("a", VmSupport.Builder::clearCpuModels);
-    List.of("z", "a").forEach(lab::installRsync);
 
     assertThatThrownBy(() -> migrate(task, true)).hasMessageContaining("no other node can take");
     lab.join("a", vm -> vm.setAccelerator(Accelerator.ACCELERATOR_EMULATION));
-    lab.installRsync("a");
     assertThatCode(() -> migrate(task, true)).doesNotThrowAnyException();
   }
 

@@ -42,14 +42,14 @@ class VolumeQueriesTest {
 
   private static Node node(String name) {
     var node = Node.newBuilder().setId(name);
-    node.getDescriptionBuilder().setHostname(name).setFeatureLevel(name.equals("old") ? 5 : 6);
+    node.getDescriptionBuilder().setHostname(name);
     return node.build();
   }
 
   @Test
   void eachNodeGivesAnInventoryOrAProblem() throws Exception {
     var nodes =
-        Stream.of("good", "broken", "large", "timeless", "silent", "down", "old")
+        Stream.of("good", "broken", "large", "timeless", "silent", "down")
             .map(VolumeQueriesTest::node)
             .toList();
 
@@ -61,7 +61,6 @@ class VolumeQueriesTest {
             "node broken: no disk",
             "node down: it is down, or has no session with the leader",
             "node large: its answer is larger than the limit of 4 MiB",
-            "node old: it runs an older version: update skein there",
             "node silent: it has not answered within 10ms",
             "node timeless: its answer has an impossible time");
   }

@@ -277,7 +277,7 @@ final class LeaseHolder implements FenceKeeper.Holder, AutoCloseable {
         answer -> feed(lease, it -> it.leaderAnswered(asked.sentAt(), answer.getVerdict())));
   }
 
-  /// An older leader knows no long leases, and the commit of one may conflict.
+  /// Falls back to a short lease, because the commit of a long one may conflict.
   private static RenewalAnswer ask(
       VolumeLeasesGrpc.VolumeLeasesBlockingStub stub, RenewalRequest request, boolean wantsLong) {
     try {

@@ -182,7 +182,6 @@ final class SingletonHolder implements FenceKeeper.Holder, AutoCloseable {
     try {
       var _ = stub(leader, STOP_WAIT).prepareStop(PrepareStopRequest.getDefaultInstance());
     } catch (StatusRuntimeException e) {
-      // An older leader has neither this call nor singletons.
       LOG.debug("the leader has not prepared the singletons for this stop: {}", e.getMessage());
     }
   }

@@ -1,7 +1,6 @@
 package dev.skein.worker.volume.lease;
 
 import dev.skein.model.volume.StandbySettings;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.LeaseTerm;
 import dev.skein.proto.v1.LeaseVerdict;
 import dev.skein.proto.v1.Peer;
@@ -35,7 +34,7 @@ public record StandbyPromise(PromisedLease record, long extendedAt) {
   }
 
   /// Gives an order the owner's last port, if it has none. A new leader knows the port only from
-  /// the owner's report, which owners below [Feature#FEATURE_MEANINGS] may fail to send.
+  /// the owner's report, and the owner may be unable to reach it.
   VolumeOrder withPort(VolumeOrder standby) {
     return standby.getSourcePort() == 0 && record.hasOwner()
         ? standby.toBuilder().setSourcePort(record.getOwner().getPort()).build()
@@ -75,8 +74,7 @@ public record StandbyPromise(PromisedLease record, long extendedAt) {
     if (!grants()) {
       return LeaseVerdict.LEASE_VERDICT_WAIT;
     }
-    return term == LeaseTerm.LEASE_TERM_WANTS_LONG
-            || (stopping && term != LeaseTerm.LEASE_TERM_UNSPECIFIED)
+    return term == LeaseTerm.LEASE_TERM_WANTS_LONG || stopping
         ? LeaseVerdict.LEASE_VERDICT_EXTENDED
         : LeaseVerdict.LEASE_VERDICT_GRANTED;
   }

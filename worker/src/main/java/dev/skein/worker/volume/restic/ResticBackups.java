@@ -81,7 +81,7 @@ public final class ResticBackups implements BackupEngine {
   @Override
   public VolumeReport backUp(VolumeOrder order, Path volumes, Consumer<VolumeProgress> progress)
       throws IOException, InterruptedException {
-    var job = BackupSettings.orderedJob(order);
+    var job = order.getJob();
     var found = drafts.remove(job.getVolumes(0));
     var earlier = found != null && found.jobId.equals(job.getId()) ? found : null;
     var limit = BackupSettings.pauseLimit(job.getBackup());
@@ -95,7 +95,7 @@ public final class ResticBackups implements BackupEngine {
     var isFinishing = job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
     if (earlier != null && isFinishing && !job.getUploading()) {
       earlier = copyStopped(earlier, stopLimit);
-      if (earlier.copiedAt != null && order.getRestartsEarly()) {
+      if (earlier.copiedAt != null) {
         drafts.put(job.getVolumes(0), earlier);
         return VolumeReport.newBuilder().setCopied(true).build();
       }

@@ -11,7 +11,6 @@ import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.OpenFile;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.process.Programs;
-import dev.skein.model.code.MessageCodes;
 import dev.skein.proto.v1.RoundCode;
 import dev.skein.proto.v1.RoundEntry;
 import dev.skein.proto.v1.RoundFile;
@@ -140,7 +139,7 @@ final class RoundReceiver {
     if (record.hasFailure()) {
       var text = record.getFailure();
       throw giveUp(
-          MessageCodes.of(record),
+          record.getFailureCode(),
           UserText.oneLine(text.substring(0, Math.min(text.length(), FAILURE_CHARS_MAX))));
     }
     return record;

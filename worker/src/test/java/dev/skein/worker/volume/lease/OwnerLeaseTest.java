@@ -2,7 +2,6 @@ package dev.skein.worker.volume.lease;
 
 import static dev.skein.proto.v1.LeaseTerm.LEASE_TERM_HOLDS_LONG;
 import static dev.skein.proto.v1.LeaseTerm.LEASE_TERM_SHORT;
-import static dev.skein.proto.v1.LeaseTerm.LEASE_TERM_UNSPECIFIED;
 import static dev.skein.proto.v1.LeaseTerm.LEASE_TERM_WANTS_LONG;
 import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_DEPOSED;
 import static dev.skein.proto.v1.LeaseVerdict.LEASE_VERDICT_EXTENDED;
@@ -231,7 +230,6 @@ class OwnerLeaseTest {
       assertThat(extended.left(LONG)).hasMillis(LEASE);
       assertThat(extended.asked(LEASE_TERM_SHORT, false, 6000).left(7000)).hasMillis(LEASE);
     }
-    assertThat(promise.verdict(LEASE_TERM_UNSPECIFIED, true)).isEqualTo(LEASE_VERDICT_GRANTED);
     assertThat(promise.refused().asked(LEASE_TERM_WANTS_LONG, false, 5000).left(5000))
         .hasMillis(LEASE);
   }

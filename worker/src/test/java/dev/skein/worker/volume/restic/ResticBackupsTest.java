@@ -216,7 +216,7 @@ class ResticBackupsTest {
             BackupLab.vms(containers.runtime(), directory),
             directory.resolve("cache"),
             settled);
-    var order = lab.order(BACKUP_CONSISTENCY_STOP, "staged").setRestartsEarly(true);
+    var order = lab.order(BACKUP_CONSISTENCY_STOP, "staged");
     backups.backUp(order.build(), lab.volumes, _ -> {});
     lab.run(data, "touch -r same ../time; echo new >same; touch -r ../time same; echo more >added");
     var before = lab.run(data, DESCRIBE);

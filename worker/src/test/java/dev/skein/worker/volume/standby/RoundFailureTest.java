@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.skein.proto.v1.RoundCode;
-import dev.skein.proto.v1.RoundRecord;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -14,7 +13,6 @@ import java.time.InstantSource;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 final class RoundFailureTest {
@@ -33,29 +31,6 @@ final class RoundFailureTest {
     var failure = catchThrowable(lab::fetch);
 
     assertThat(failure).hasMessage("other words");
-    assertThat(RoundFailure.codeOf(failure)).isEqualTo(code);
-  }
-
-  @ParameterizedTest
-  @CsvSource({
-    "0, 'the round was abandoned, because it would freeze the tasks', ROUND_CODE_ABANDONED",
-    "0, the owner's disk has no room for the changes of a round, ROUND_CODE_OWNER_FULL",
-    "99, the round was abandoned, ROUND_CODE_ABANDONED",
-    "0, other words, ROUND_CODE_UNSPECIFIED"
-  })
-  void theSentenceCountsWithoutAKnownCode(int sent, String sentence, RoundCode code)
-      throws IOException {
-    var lab = new RoundLab(directory, directory);
-    RoundLab.Source owner =
-        (in, out) -> {
-          var _ = new RecordReader(in).next();
-          new RecordWriter(out)
-              .send(RoundRecord.newBuilder().setFailure(sentence).setFailureCodeValue(sent));
-        };
-
-    var failure = catchThrowable(() -> lab.fetch(owner));
-
-    assertThat(failure).hasMessage(sentence);
     assertThat(RoundFailure.codeOf(failure)).isEqualTo(code);
   }
 

@@ -51,6 +51,7 @@
     <gson.version>2.15.0</gson.version>
     <httpclient.version>5.7</httpclient.version>
     <jspecify.version>1.0.1</jspecify.version>
+    <lwjgl.version>3.4.3</lwjgl.version>
     <netty.version>4.2.22.Final</netty.version>
     <nimbus-jose.version>10.11.2</nimbus-jose.version>
     <nimbus.version>11.39.1</nimbus.version>

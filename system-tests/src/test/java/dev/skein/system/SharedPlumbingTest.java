@@ -29,8 +29,8 @@ class SharedPlumbingTest {
   private static final String PROCESS_SUPERVISORS =
       """
       BuilderProgram CommandWorkspace Conntrack DiskSnapshot FileSystemFreeze ImportWorkspace
-      LocalVolumeCopy NamespaceMount ProbeProcess ProcessExec QemuImg ResticProcess RsyncReceiver
-      RsyncSender ScriptRun SshCommands
+      LocalVolumeCopy NamespaceMount ProbeProcess ProcessExec QemuImg ResticProcess ScriptRun
+      SshCommands
       """;
 
   /// These classes sync a channel through which they write or verify a file.

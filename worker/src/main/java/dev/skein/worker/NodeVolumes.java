@@ -1,7 +1,6 @@
 package dev.skein.worker;
 
 import dev.skein.common.time.Wait;
-import dev.skein.host.libc.XxHash;
 import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;
 import dev.skein.model.replica.Singletons;
@@ -25,7 +24,6 @@ import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.volume.checkpoint.NodeCheckpoints;
-import dev.skein.worker.volume.copy.RsyncCopier;
 import dev.skein.worker.volume.freeze.VolumeFreezer;
 import dev.skein.worker.volume.job.ExpiredCopySweeper;
 import dev.skein.worker.volume.job.HandOverWait;
@@ -115,7 +113,7 @@ final class NodeVolumes implements AutoCloseable {
         new VolumeJobExecutor.Parts(
             config.nodeId(),
             staging,
-            new RoundMover(rounds, new RsyncCopier(transfers, config.directory()), clock),
+            new RoundMover(rounds, clock),
             rounds,
             leases,
             migrator,
@@ -223,7 +221,7 @@ final class NodeVolumes implements AutoCloseable {
     return leader.ask(DispatcherGrpc::newBlockingStub, stub -> stub.findVolumeUsers(names));
   }
 
-  /// Adds the volumes, and the programs for moves and backups. Only a node with volumes misses
+  /// Adds the volumes, and the programs for backups. Only a node with volumes misses
   /// those that it lacks.
   void describe(NodeDescription.Builder description) {
     watcher.describe(description);
@@ -235,8 +233,9 @@ final class NodeVolumes implements AutoCloseable {
       LOG.debug("the disks are described as before", e);
     }
     description.addAllKeptDisks(disks).addAllKeptDisks(unkept);
-    description.setHasRounds(XxHash.isAvailable());
-    describe(description, "rsync", XxHash.isAvailable() ? "move to or from older nodes" : "move");
+    // Without this, a 0.9.0 leader orders moves with rsync.
+    description.setHasRounds(true);
+    describe(description, "rsync", "be backed up with only a short pause");
     describe(description, "restic", "be backed up or restored");
     if (leases.canFence()) {
       description.addCapabilitiesBuilder().setName(Singletons.CAPABILITY).setAvailable(true);

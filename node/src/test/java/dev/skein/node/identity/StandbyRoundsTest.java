@@ -13,6 +13,7 @@ import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.RetiredVolume;
 import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeOrders;
@@ -25,6 +26,7 @@ import dev.skein.worker.volume.job.StandbyLeases;
 import dev.skein.worker.volume.job.VmMigrator;
 import dev.skein.worker.volume.job.VolumeJobExecutor;
 import dev.skein.worker.volume.round.RoundCopier;
+import dev.skein.worker.volume.round.RoundMover;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
@@ -109,7 +111,7 @@ final class StandbyRoundsTest {
               new VolumeJobExecutor.Parts(
                   id,
                   staging,
-                  null,
+                  new RoundMover(rounds, clock),
                   rounds,
                   leases,
                   idle(VmMigrator.class),
@@ -298,6 +300,27 @@ final class StandbyRoundsTest {
         };
     b.await(standby("s1", a, b), report -> report.getError().contains("sealed by job restore"));
     assertThat(a.freezes).hasValue(0);
+  }
+
+  @Test
+  void anUnfinishedMoveWithRsyncFailsAndLeavesTheVolumesOnTheSource() throws Exception {
+    a.write("first");
+    var move = VolumeJob.newBuilder().setId("move").setType(VolumeJobType.VOLUME_JOB_TYPE_MOVE);
+    move.setSourceNodeId("a").setTargetNodeId("b").addAllVolumes(NAMES);
+    b.staging.reserve(move.build());
+    Files.createDirectories(b.staging.staging(move.build()).resolve("db/_data/partial"));
+
+    a.follow(a, move.setPhase(VOLUME_JOB_PHASE_FINISHING));
+    assertThat(a.await(move, it -> !it.getError().isEmpty()).getError())
+        .contains("repeat the move");
+
+    for (var node : List.of(a, b)) {
+      node.follow(a, move.setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_FAILED));
+      node.await(move, VolumeReport::getDone);
+    }
+    assertThat(a.staging.isSealed("db", move.build())).isFalse();
+    assertThat(a.volume("db/_data/f")).hasContent("first");
+    assertThat(b.staging.staging(move.build())).doesNotExist();
   }
 
   @Test

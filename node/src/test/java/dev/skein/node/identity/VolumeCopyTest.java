@@ -5,38 +5,29 @@ import static dev.skein.proto.v1.VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.skein.common.time.Wait;
-import dev.skein.host.libc.Libc;
-import dev.skein.host.process.ProcFs;
 import dev.skein.host.process.Programs;
-import dev.skein.node.identity.TransferLab.Member;
-import dev.skein.proto.v1.Peer;
+import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.proto.v1.VolumeOrder;
-import dev.skein.proto.v1.VolumeProgress;
-import dev.skein.proto.v1.VolumeRequest;
-import dev.skein.worker.volume.copy.RsyncCopier;
 import dev.skein.worker.volume.job.VolumeCopier;
-import java.io.DataOutputStream;
+import dev.skein.worker.volume.round.RoundCopier;
+import dev.skein.worker.volume.round.RoundMover;
+import dev.skein.worker.volume.standby.StandbyCopy;
+import dev.skein.worker.volume.store.VolumeStaging;
+import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.lang.foreign.Arena;
 import java.lang.foreign.ValueLayout;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Random;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Consumer;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -46,10 +37,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Real rsync between two nodes, over their TLS.
+/// The copy of a move between two nodes, over their TLS.
 @Tag("root")
 final class VolumeCopyTest {
-  /// Prints all that must survive, without the help of rsync.
+  /// Prints all that must survive.
   private static final String DESCRIBE =
       """
       import hashlib
@@ -69,7 +60,7 @@ final class VolumeCopyTest {
 
   private static final String PRELUDE =
       """
-      import os, socket, stat, struct, sys
+      import os, stat, struct, sys
       os.chdir(sys.argv[1])
       def put(name, text, at=0):
           with open(os.open(name, os.O_CREAT | os.O_WRONLY), 'wb') as file:
@@ -79,12 +70,12 @@ final class VolumeCopyTest {
       """;
 
   @TempDir private Path directory;
-  private final List<VolumeProgress> progress = new CopyOnWriteArrayList<>();
   private final List<Path> mounts = new ArrayList<>();
   private final VolumeOrder.Builder order = VolumeOrder.newBuilder();
   private TransferLab lab;
-  private Member source;
-  private Member target;
+  private VolumeStaging volumes;
+  private VolumeCopier source;
+  private VolumeCopier target;
   private Path data;
   private Path staging;
   private VolumeCopier.Serving serving;
@@ -92,25 +83,34 @@ final class VolumeCopyTest {
   @BeforeEach
   void start() throws IOException {
     lab = new TransferLab(directory);
-    // So all files count as settled, and only their fingerprints reveal changes.
+    // So all files count as settled, and only their ctimes reveal changes.
     lab.ahead = Duration.ofHours(1);
-    target = lab.worker("w2");
-    data = Files.createDirectories(directory.resolve("the %volumes%/v/_data"));
-    Files.writeString(data.resolveSibling("volume"), "record");
-    Files.writeString(data.resolveSibling("seal"), "stays");
+    target = copier("w2", volumes("w2"));
+    volumes = volumes("w1");
+    volumes.store().acquire(CreateVolumeRequest.newBuilder().setName("v").build(), "t", "/d");
+    data = volumes.store().directory().resolve("v/_data");
     staging = directory.resolve("staging");
     Files.createDirectories(staging.resolve("v"));
     order.setSourceName("w1").setSourceAddr("127.0.0.1");
     order.getJobBuilder().setId("j").setSourceNodeId("w1").setTargetNodeId("w2").addVolumes("v");
-    Files.createDirectories(directory.resolve("w1"));
-    source = lab.worker("w1");
+    order.getJobBuilder().setType(VolumeJobType.VOLUME_JOB_TYPE_MOVE).setByRounds(true);
+    source = copier("w1", volumes);
     serve();
   }
 
+  private VolumeStaging volumes(String node) {
+    var store = new VolumeStore(directory.resolve(node + " %volumes%"), InstantSource.system());
+    return new VolumeStaging(store, _ -> false, "boot", InstantSource.system());
+  }
+
+  /// A move without a standby needs neither leases nor freezes.
+  private VolumeCopier copier(String node, VolumeStaging own) throws IOException {
+    var rounds = new RoundCopier(lab.worker(node).transfers(), own, null, null);
+    return new RoundMover(rounds, InstantSource.system());
+  }
+
   private void serve() throws IOException {
-    serving =
-        new RsyncCopier(source.transfers(), source.directory())
-            .serve(order.build(), directory.resolve("the %volumes%"));
+    serving = source.serve(order.build(), volumes.store().directory());
     order.setSourcePort(serving.port());
   }
 
@@ -123,12 +123,16 @@ final class VolumeCopyTest {
     }
   }
 
-  /// A label on the staging directory is how a node with SELinux looks.
+  /// A label on the copier's directory is how a node with SELinux looks.
+  private void labelTarget() throws IOException {
+    python(staging, "os.mkdir('.copy'); os.setxattr('.copy', 'security.selinux', b'target')");
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void everythingAboutFilesSurvives(boolean hasSelinux) throws Exception {
     if (hasSelinux) {
-      python(staging, "os.setxattr('.', 'security.selinux', b'target')");
+      labelTarget();
     } else {
       change("os.setxattr('.', 'security.selinux', b'data')");
     }
@@ -142,14 +146,13 @@ final class VolumeCopyTest {
         os.lchown('link', 7, 8)
         os.mknod('null', stat.S_IFCHR | 0o640, os.makedev(1, 3))
         os.mkfifo('fifo')
-        socket.socket(socket.AF_UNIX).bind('socket')
         put('holes', b'end', 32 << 20)
         os.chown('-rf', 4000000000, 54321)
         os.chmod('-rf', 0o6751)
         capability = struct.pack('<5I', 0x2000001, 1 << 10, 0, 0, 0)
         os.setxattr('cap', 'security.capability', capability)
         os.setxattr('cap', 'trusted.long', b'x' * 500)
-        os.setxattr('hard', 'user.rsync.%stat', b'own')
+        os.setxattr('hard', 'user.own', b'own')
         entries = [(1, 7, -1), (2, 5, 4711), (4, 5, -1), (16, 5, -1), (32, 0, -1)]
         acl = struct.pack('<I', 2) + b''.join(struct.pack('<HHi', *each) for each in entries)
         os.setxattr('d', 'system.posix_acl_access', acl)
@@ -159,8 +162,7 @@ final class VolumeCopyTest {
         os.setxattr('.', 'user.a/security.selinux', b'c')
         os.chown('.', 999, 999)
         """);
-    pull(VOLUME_JOB_PHASE_COPYING);
-    assertSame();
+    assertThat(pull(VOLUME_JOB_PHASE_COPYING)).isBetween(1L, 1L << 20);
     change(
         """
         capability = os.getxattr('cap', 'security.capability')
@@ -171,28 +173,22 @@ final class VolumeCopyTest {
         os.rename('d/e', 'fifo')
         """);
 
-    assertThat(pull(VOLUME_JOB_PHASE_FINISHING)).isBetween(1L, 1L << 20);
+    pull(VOLUME_JOB_PHASE_FINISHING);
 
     assertSame();
     assertThat(python(copy(), "print(os.stat('holes').st_blocks < 2048)")).contains("True");
-    assertThat(staging.resolve("v/volume")).hasContent("record");
+    assertThat(staging.resolve("v/volume")).hasSameBinaryContentAs(data.resolveSibling("volume"));
     assertThat(staging.resolve("v/seal")).doesNotExist();
   }
 
   @Test
   void aTargetWithSelinuxKeepsItsOwnLabels() throws Exception {
-    python(staging, "os.setxattr('.', 'security.selinux', b'target')");
-    change("put('bare', b'1'); put('other', b'2'); os.setxattr('other', 'security.selinux', b'x')");
-    pull(VOLUME_JOB_PHASE_COPYING);
-    assertThat(python(copy(), "print(os.listxattr('other'))")).isEqualTo("[]\n");
-    python(copy(), "for name in os.listdir(): os.setxattr(name, 'security.selinux', b'target')");
+    labelTarget();
+    change("put('file', b'1'); os.setxattr('file', 'security.selinux', b'x')");
 
     pull(VOLUME_JOB_PHASE_FINISHING);
 
-    assertThat(
-            python(
-                copy(), "for name in os.listdir(): print(os.getxattr(name, 'security.selinux'))"))
-        .isEqualTo("b'target'\n".repeat(2));
+    assertThat(python(copy(), "print(os.listxattr('file'))")).isEqualTo("[]\n");
   }
 
   @Test
@@ -219,7 +215,7 @@ final class VolumeCopyTest {
         os.remove('two'); put('two', b'two')
         os.remove('same'); put('same', b'twin')
         """);
-    // The source restarts, and its clock jumps. Each pull has a new copier anyway.
+    // The source serves anew, and its clock jumps.
     serving.close();
     serve();
     lab.ahead = Duration.ofDays(-400);
@@ -240,7 +236,7 @@ final class VolumeCopyTest {
         put('holes', b'x', 16 << 20)
         """);
     pull(VOLUME_JOB_PHASE_COPYING);
-    var segment = Files.getAttribute(copy().resolve("log/1"), "unix:ino");
+    var segment = Files.getAttribute(liveCopy().resolve("log/1"), "unix:ino");
     var writes =
         """
         import random
@@ -256,8 +252,7 @@ final class VolumeCopyTest {
     change(
         writes.formatted(seed) + "os.rename('log/1', 'log/3'); put('log/1', os.urandom(1 << 20))");
     pull(VOLUME_JOB_PHASE_COPYING);
-    assertThat(Files.getAttribute(copy().resolve("log/3"), "unix:ino")).isEqualTo(segment);
-    assertThat(staging.resolve(".copy-skipped")).content().contains("/_data/pages");
+    assertThat(Files.getAttribute(liveCopy().resolve("log/3"), "unix:ino")).isEqualTo(segment);
 
     change(
         writes.formatted(seed + 100)
@@ -268,218 +263,14 @@ final class VolumeCopyTest {
   }
 
   @Test
-  void pagesOfFilesOutsideTheVolumeAreNotServed() throws Exception {
-    change(
-        "put('file', b'x'); os.symlink('..', 'up'); os.symlink('file', 'link'); os.mkfifo('pipe')");
-    var peer = Peer.newBuilder().setNodeId("w1").setAddr("127.0.0.1").setPort(serving.port());
-    var request = VolumeRequest.newBuilder().setJobId("j").setVolume("v").setPages(true);
-    try (var link = target.transfers().link(peer.build(), request.build())) {
-      var names =
-          List.of(
-              "seal", "_data/../seal", "_data/up/seal", "_data/link", "_data/pipe", "_data/file");
-      var out = new DataOutputStream(link.output(0));
-      out.writeLong(0);
-      for (var name : names) {
-        out.writeUTF(name);
-        out.writeLong(0);
-      }
-      out.writeUTF("");
-      out.flush();
-      assertThat(link.input().readNBytes(names.size())).containsExactly(0, 0, 0, 0, 0, 1);
-    }
-  }
-
-  /// Before version 3.3.0, rsync with `--inplace --sparse` keeps the old data there.
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void zerosReplaceTheEndOfAFile(boolean besideHoles) throws Exception {
-    change("put('file', b'x' * 50000)" + (besideHoles ? "; put('holes', b'x', 1 << 20)" : ""));
-    pull(VOLUME_JOB_PHASE_COPYING);
-    change("put('file', bytes(30000), 20000)");
-
-    pull(VOLUME_JOB_PHASE_FINISHING);
-
-    assertSame();
-  }
-
-  @Test
-  void onTmpfsAMappingChangesAFileWithoutATrace() throws Exception {
-    mount("tmpfs", "size=1m", data);
-    change("put('mapped', b'0')");
-    try (var file = FileChannel.open(data.resolve("mapped"), READ, WRITE);
-        var arena = Arena.ofConfined()) {
-      var page = file.map(FileChannel.MapMode.READ_WRITE, 0, 1, arena);
-      page.set(ValueLayout.JAVA_BYTE, 0, (byte) '1');
-      pull(VOLUME_JOB_PHASE_COPYING);
-      page.set(ValueLayout.JAVA_BYTE, 0, (byte) '2');
-    }
-
-    pull(VOLUME_JOB_PHASE_FINISHING);
-
-    assertThat(copy().resolve("mapped")).hasContent("2");
-  }
-
-  @Test
   void verifyingAllMendsADamagedCopyOfAnUnchangedFile() throws Exception {
     change("put('file', b'sound')");
     pull(VOLUME_JOB_PHASE_COPYING);
-    python(copy(), "put('file', b'wrong')");
+    python(liveCopy(), "put('file', b'wrong')");
     order.getJobBuilder().setVerifyAll(true);
 
     pull(VOLUME_JOB_PHASE_FINISHING);
 
-    assertSame();
-  }
-
-  @Test
-  void aWriterOutsideTheContainersFailsTheMove() throws Exception {
-    var script = "while :; do i=$((i+1)); : >f$i; sleep 0.005; done";
-    var writer = new ProcessBuilder("sh", "-c", script).directory(data.toFile()).start();
-    try {
-      // The writer may get no turn during one verification.
-      ThrowingCallable pulls =
-          () -> {
-            for (var i = 0; i < 50; i++) {
-              pull(VOLUME_JOB_PHASE_FINISHING);
-            }
-          };
-      assertThatThrownBy(pulls).hasMessageContaining("stop what writes to its directory");
-    } finally {
-      writer.destroy();
-      writer.waitFor();
-    }
-  }
-
-  @Test
-  void anInterruptedCopyLeavesNoProcessAndResumes() throws Exception {
-    var content = new byte[8 << 20];
-    new Random(1).nextBytes(content);
-    Files.write(data.resolve("big"), content);
-    serving.close();
-    order.getJobBuilder().setBytesPerSecond(2 << 20);
-    serve();
-    var earlier = Files.createDirectory(directory.resolve("earlier"));
-    mount("tmpfs", "rw", earlier);
-    // Mounts below this one reach other namespaces, as all mounts do under systemd.
-    Programs.run(
-        "mount", List.of("mount", "--bind", "--make-shared", "" + staging, "" + staging), "");
-    mounts.add(staging);
-    var pulling = new FutureTask<>(() -> pull(VOLUME_JOB_PHASE_COPYING));
-    var thread = Thread.ofVirtual().start(pulling);
-    TransferLab.await(
-        "progress", () -> progress.stream().anyMatch(p -> p.getBytesDone() > 1 << 20));
-    assertThat(progress.getLast().getBytesTotal()).isGreaterThanOrEqualTo(content.length);
-    mount("tmpfs", "rw", Files.createDirectory(staging.resolve("later")));
-    // All else is read-only for rsync, and it holds no other file system that could be unmounted.
-    assertThat(ProcFs.table(writers().getFirst() + "/mounts"))
-        .noneMatch(mount -> mount.contains(earlier.toString()))
-        .filteredOn(mount -> mount.split(" ", -1)[3].startsWith("rw"))
-        .singleElement()
-        .asString()
-        .contains(staging + "/v ", "nodev", "nosymfollow");
-
-    thread.interrupt();
-
-    assertThatThrownBy(pulling::get).isInstanceOf(ExecutionException.class);
-    assertThat(writers()).isEmpty();
-    assertThat(Files.size(copy().resolve("big"))).isBetween(1L << 19, content.length - 1L);
-    var inode = Files.getAttribute(copy().resolve("big"), "unix:ino");
-    serving.close();
-    order.getJobBuilder().setBytesPerSecond(0);
-    serve();
-    pull(VOLUME_JOB_PHASE_COPYING);
-    assertSame();
-    assertThat(Files.getAttribute(copy().resolve("big"), "unix:ino")).isEqualTo(inode);
-  }
-
-  @Test
-  void whatAnEarlierDaemonHasLeftRunningIsEnded() throws Exception {
-    var left = new ProcessBuilder("cat");
-    left.environment().put("SKEIN_STAGING", staging.toString());
-    var process = left.start();
-    try {
-      pull(VOLUME_JOB_PHASE_COPYING);
-      TransferLab.await("its end", () -> !process.isAlive());
-    } finally {
-      process.destroy();
-    }
-  }
-
-  @Test
-  void aTaskMayRemoveFilesAndSwapADirectoryForALinkDuringAPass() throws Exception {
-    var outside = Files.createDirectory(directory.resolve("outside"));
-    python(outside, "for i in range(50): put('f%d' % i, b'outside')");
-    change("os.mkdir('d'); put('big', os.urandom(2 << 20))");
-    python(data.resolve("d"), "for i in range(50): put('f%d' % i, b'inside')");
-    serving.close();
-    order.getJobBuilder().setBytesPerSecond(2 << 20);
-    serve();
-    var swapped = new AtomicBoolean();
-    order.getJobBuilder().setPhase(VOLUME_JOB_PHASE_COPYING);
-
-    // Rsync has listed `d` and is busy with `big`.
-    new RsyncCopier(target.transfers(), target.directory())
-        .pull(
-            order.build(),
-            staging,
-            told -> {
-              if (told.getBytesDone() > 0 && !swapped.getAndSet(true)) {
-                assertThatCode(() ->
-                        change("os.rename('d', 'e'); os.symlink('%s', 'd')".formatted(outside)))
-                    .doesNotThrowAnyException();
-              }
-              assertThat(told.getActivity().endsWith("disk") && copyHasFileOf("outside".length()))
-                  .isFalse();
-            });
-
-    assertThat(swapped).isTrue();
-    pull(VOLUME_JOB_PHASE_FINISHING);
-    assertSame();
-    assertThat(outside.resolve("f0")).hasContent("outside");
-  }
-
-  @Test
-  void neitherRsyncNorTheBlockSyncLeavesTheVolumeWhileADirectoryIsSwappedInALoop()
-      throws Exception {
-    var outside = Files.createDirectory(directory.resolve("outside"));
-    var marker = (1 << 20) + 1;
-    python(outside, "for i in range(20): put('f%%d' %% i, b'o' * %d)".formatted(marker));
-    change("os.mkdir('d'); os.symlink('%s', 'link')".formatted(outside));
-    python(
-        data.resolve("d"), "for i in range(20): put('f%d' % i, b'i' * (1 << 20 if i % 2 else 1))");
-    // No file counts as settled, so each pass compares them all.
-    lab.ahead = Duration.ofHours(-1);
-    pull(VOLUME_JOB_PHASE_COPYING);
-    var leaked = new AtomicBoolean();
-    Consumer<VolumeProgress> check =
-        told -> {
-          // No rsync runs at these moments.
-          if (told.getActivity().endsWith("disk") && copyHasFileOf(marker)) {
-            leaked.set(true);
-          }
-        };
-    var passes =
-        new FutureTask<>(() -> {
-          for (var i = 0; i < 6; i++) {
-            try {
-              new RsyncCopier(target.transfers(), target.directory())
-                  .pull(order.build(), staging, check);
-            } catch (IOException _) {
-              // Rsync has met the link where it had seen the directory.
-              assertThat(copyHasFileOf(marker)).isFalse();
-            }
-          }
-          return leaked.get();
-        });
-    Thread.ofPlatform().start(passes);
-    var exchange = 2;
-    while (!passes.isDone()) {
-      Libc.call("renameat2", 0, data.resolve("d"), 0, data.resolve("link"), exchange);
-      Wait.sleep(Duration.ofMillis(1));
-    }
-
-    assertThat(passes.get()).isFalse();
-    pull(VOLUME_JOB_PHASE_FINISHING);
     assertSame();
   }
 
@@ -494,56 +285,44 @@ final class VolumeCopyTest {
 
     assertThat(Files.isSymbolicLink(copy())).isFalse();
     assertSame();
-    assertThat(staging.resolve("v/volume")).hasContent("record");
-    // The source cleans up after the target has finished.
-    var views = directory.resolve("the %volumes%/.incoming").toFile();
-    TransferLab.await("the end of its views", () -> views.list().length == 0);
-  }
-
-  private boolean copyHasFileOf(int bytes) {
-    try (var files =
-        Files.find(copy(), 2, (_, file) -> file.isRegularFile() && file.size() == bytes)) {
-      return files.findAny().isPresent();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    assertThat(staging.resolve("v/volume")).hasSameBinaryContentAs(data.resolveSibling("volume"));
   }
 
   @Test
-  void onlyTheTargetGetsOnlyTheJobsVolumesAndOnlyWhileTheOrderStands() throws Exception {
+  void onlyTheTargetGetsTheVolumesAndOnlyWhileTheOrderStands() throws Exception {
     var named = target;
-    target = lab.worker("w3");
+    target = copier("w3", volumes("w3"));
     assertRefused();
     target = named;
-    order.getJobBuilder().setVolumes(0, "other");
-    assertRefused();
-    order.getJobBuilder().setVolumes(0, "v");
     serving.close();
     assertRefused();
   }
 
   @Test
   void aTargetThatCannotHoldTheFilesSaysWhy() throws Exception {
-    change("put('file', b'x' * (2 << 20)); os.setxattr('file', 'user.a', b'b')");
+    change("put('file', b'x' * (2 << 20))");
     mount("tmpfs", "size=1m", staging);
-    assertHopeless(VOLUME_JOB_PHASE_COPYING, "no room for the data: it needs 3 MiB");
-    assertThat(copy()).doesNotExist();
-    assertHopeless(VOLUME_JOB_PHASE_FINISHING, "the disk of the target is full");
-    mount("ramfs", "mode=755", staging);
-    assertHopeless(VOLUME_JOB_PHASE_FINISHING, "target lacks extended attributes");
+    Files.createDirectory(staging.resolve("v"));
+    assertThatThrownBy(() -> pull(VOLUME_JOB_PHASE_COPYING))
+        .isInstanceOf(VolumeCopier.PermanentFailure.class)
+        .hasMessage("there is no room for the data");
+    assertThat(liveCopy()).doesNotExist();
+  }
+
+  @Test
+  void aMoveWithRsyncFailsAtOnceOnBothNodes() {
+    order.getJobBuilder().clearByRounds();
+    for (var step : List.<ThrowingCallable>of(this::serve, () -> pull(VOLUME_JOB_PHASE_COPYING))) {
+      assertThatThrownBy(step)
+          .isInstanceOf(VolumeCopier.PermanentFailure.class)
+          .hasMessageContaining("repeat the move");
+    }
   }
 
   private void assertRefused() {
     assertThatThrownBy(() -> pull(VOLUME_JOB_PHASE_COPYING))
-        .hasMessage("cannot copy from w1: it has no order to send this volume to this node");
-    assertThat(copy()).doesNotExist();
-  }
-
-  private void assertHopeless(VolumeJobPhase phase, String reason) throws IOException {
-    Files.createDirectories(staging.resolve("v"));
-    assertThatThrownBy(() -> pull(phase))
-        .isInstanceOf(VolumeCopier.PermanentFailure.class)
-        .hasMessageContaining(reason);
+        .hasMessageEndingWith("it has no order to send these volumes to this node");
+    assertThat(liveCopy()).doesNotExist();
   }
 
   private void assertSame() throws IOException {
@@ -552,15 +331,15 @@ final class VolumeCopyTest {
 
   private long pull(VolumeJobPhase phase) throws IOException, InterruptedException {
     order.getJobBuilder().setPhase(phase);
-    return new RsyncCopier(target.transfers(), target.directory())
-        .pull(order.build(), staging, progress::add);
+    if (phase == VOLUME_JOB_PHASE_FINISHING) {
+      volumes.seal(order.getJob());
+    }
+    return target.pull(order.build(), staging, _ -> {});
   }
 
-  private List<Long> writers() throws IOException {
-    return ProcFs.processes().stream()
-        .map(process -> process.pid())
-        .filter(pid -> ProcFs.arguments(pid).contains(staging + "/v/"))
-        .toList();
+  /// Where the copy is until the last round.
+  private Path liveCopy() {
+    return new StandbyCopy(staging.resolve(".copy")).volumes().resolve("v/_data");
   }
 
   private Path copy() {

@@ -85,16 +85,8 @@ final class UpgradeStoryTest {
         .cli()
         .ok("service", "create", "--name", SERVICE, "--replicas", "4", "--process", "sleep", "1d");
     foundedAt = level();
-    if (foundedAt >= Feature.FEATURE_CONTAINERS_VALUE) {
-      ledger = MovingVolume.start(first, worker, first, CLUSTER.image());
-      if (hadStandbys()) {
-        ledger.addStandby();
-      }
-    }
-  }
-
-  private static boolean hadStandbys() {
-    return foundedAt >= Feature.FEATURE_PROJECTS_VALUE;
+    ledger = MovingVolume.start(first, worker, first, CLUSTER.image());
+    ledger.addStandby();
   }
 
   @Test
@@ -111,14 +103,12 @@ final class UpgradeStoryTest {
   @Order(3)
   void aVolumeMovesBothWaysBetweenAnOldAndANewNode() throws Exception {
     roll(current, first);
-    if (ledger != null && foundedAt >= Feature.FEATURE_MACHINES_VALUE) {
+    if (ledger != null) {
       moveForthAndBackUnderBothLeaders(ledger);
-      if (hadStandbys()) {
-        // Those moves took the standby. Without a standby, a move copies with rsync.
-        ledger.removeStandby();
-        moveForthAndBackUnderBothLeaders(ledger);
-        ledger.addStandby();
-      }
+      // Those moves took the standby. Without a standby, a move makes its own copy.
+      ledger.removeStandby();
+      moveForthAndBackUnderBothLeaders(ledger);
+      ledger.addStandby();
     }
   }
 

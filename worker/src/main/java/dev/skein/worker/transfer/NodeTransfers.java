@@ -57,6 +57,9 @@ public final class NodeTransfers implements AutoCloseable {
   /// How long pulls from registries avoid a node that has failed them.
   private static final Duration SHUNNED = Duration.ofMinutes(1);
 
+  private static final VolumeSource NO_ORDER =
+      (_, _, link) -> link.end("it has no order to send volumes");
+
   private final TransferConfig config;
   private final LeaderCalls leader;
   private final BlobStore store;
@@ -73,11 +76,9 @@ public final class NodeTransfers implements AutoCloseable {
   private final AtomicBoolean unannounced = new AtomicBoolean(true);
 
   private volatile @Nullable BlobServer server;
-  private volatile VolumeSource volumes =
-      (_, _, link) -> link.end("it has no order to send volumes");
-  private volatile VolumeSource machines = volumes;
-  private volatile VolumeSource rounds = volumes;
-  private volatile VolumeSource leases = volumes;
+  private volatile VolumeSource machines = NO_ORDER;
+  private volatile VolumeSource rounds = NO_ORDER;
+  private volatile VolumeSource leases = NO_ORDER;
   private volatile PortUse listening = _ -> {};
   private volatile PortUse dialling = _ -> {};
   private volatile boolean closed;
@@ -260,12 +261,6 @@ public final class NodeTransfers implements AutoCloseable {
     void serve(String nodeId, VolumeRequest request, TransferStream link) throws IOException;
   }
 
-  /// Opens the port for volumes too, and returns it.
-  public int serveVolumes(VolumeSource source) throws IOException {
-    volumes = source;
-    return listen();
-  }
-
   /// Opens the port for the streams of migrations too, and returns it.
   public int serveMachines(VolumeSource source) throws IOException {
     machines = source;
@@ -374,7 +369,7 @@ public final class NodeTransfers implements AutoCloseable {
       } else if (request.getLease()) {
         leases.serve(nodeId, request, link);
       } else {
-        (request.getStreamValue() == 0 ? volumes : machines).serve(nodeId, request, link);
+        (request.getStreamValue() == 0 ? NO_ORDER : machines).serve(nodeId, request, link);
       }
     }
 

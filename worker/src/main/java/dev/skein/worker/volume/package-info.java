@@ -4,7 +4,7 @@
 /// 1. `VolumeJobExecutor` takes the leader's orders. `JobStep` lists the repeatable steps of each
 ///    phase, and `VolumeJobStateMachine` decides which step runs and what is reported.
 /// 2. `VolumeStaging` seals, stages and retires volumes by renames. `round` carries the data over
-///    the port of `worker.transfer`, or `copy` for older nodes. `restic` writes and reads backups.
+///    the port of `worker.transfer`. `restic` writes and reads backups, with the help of `copy`.
 /// 3. The source's seal is on its disk, where `VolumeGuard` reads it for each container. Only an
 ///    order that shows the job as undone lifts the seal, and never the absence of an order.
 /// 4. A standby is a job that repeats (`StandbySteps`). Its node fetches each round through

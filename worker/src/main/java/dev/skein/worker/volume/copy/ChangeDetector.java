@@ -5,7 +5,6 @@ import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 
 import dev.skein.host.file.BulkOutputStream;
 import dev.skein.host.file.FileStatus;
-import dev.skein.host.libc.XxHash;
 import dev.skein.host.process.ProcFs;
 import dev.skein.worker.volume.job.VolumeCopier.PermanentFailure;
 import java.io.ByteArrayOutputStream;
@@ -13,8 +12,6 @@ import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
-import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HexFormat;
@@ -25,13 +22,12 @@ import java.util.regex.Pattern;
 /// Finds the files of one volume that may have changed since the previous pass, and makes rsync
 /// compare their contents. Rsync itself skips a file whose size and mtime are the same.
 ///
-/// Before each pass the source lists its files. A file's fingerprint covers its path, inode and
-/// ctime, which no program can set, and the boots of both nodes, which may lose unwritten data. The
-/// copy of a file whose fingerprint was not in the previous list gets a wrong mtime. It keeps that
-/// until rsync has been through it, however often the pass is interrupted.
+/// Before each pass, `find` lists the files. A file's fingerprint covers its path, inode and ctime,
+/// which no program can set, and the node's boot, because a reboot may lose unwritten data. The
+/// copy of a file whose fingerprint was not in the previous list is removed.
 ///
 /// The list is written to this stream.
-class ChangeDetector extends BulkOutputStream {
+abstract class ChangeDetector extends BulkOutputStream {
   /// The output format for `find`. The constants below are the indexes of its fields.
   static final String FORMAT = "%F %C@ %b %s %n %i %p\\0";
 
@@ -48,10 +44,10 @@ class ChangeDetector extends BulkOutputStream {
   /// Rsync is quick enough for smaller files.
   private static final long LARGE_BYTES = 1 << 20;
 
-  /// Each large file costs a rule for rsync, so rsync itself copies those beyond this number.
+  /// Each large file is an argument of `cp`, so rsync itself copies those beyond this number.
   private static final int LARGE_MAX = 1_000;
 
-  /// Matches the names that are valid text, and that rsync does not take for patterns.
+  /// Matches the names that are valid text, and safe as arguments.
   private static final Pattern PLAIN = Pattern.compile("_data(/[\\w+=@,-][\\w+=@,.-]*)+");
 
   private static final int NAME_BYTES_MAX = 512;
@@ -62,27 +58,11 @@ class ChangeDetector extends BulkOutputStream {
   private final FileFingerprints fingerprints;
   private final ByteArrayOutputStream entry = new ByteArrayOutputStream();
 
-  /// This mtime is random, so that no file has it.
-  private final FileTime wrongTime = FileTime.fromMillis(new SecureRandom().nextLong(1L << 38));
-
-  private String boots = "";
+  private String boot = "";
   private long settledBefore;
 
-  /// The bytes that all files occupy, and that the copy still lacks.
-  long allocated;
-
+  /// The bytes that the copy still lacks.
   long lacking;
-
-  /// The number of files that may have changed.
-  long changedFiles;
-
-  /// The lengths of all files, of those that may have changed, and of the longest.
-  long length;
-
-  long changed;
-  long longest;
-
-  boolean hasHoles;
 
   /// The large files that may have changed, and that the copy had when they were listed.
   final List<String> large = new ArrayList<>();
@@ -98,7 +78,7 @@ class ChangeDetector extends BulkOutputStream {
 
   /// The first entry of a list.
   ///
-  /// @param now by the source's clock, before it cleans its pages
+  /// @param now before the volume's pages are flushed
   static String header(Instant now) throws IOException {
     return now.getEpochSecond() + " " + ProcFs.bootId() + "\0";
   }
@@ -122,21 +102,17 @@ class ChangeDetector extends BulkOutputStream {
 
   private void take(String text) throws IOException {
     var fields = text.split(" ", PATH + 1);
-    if (boots.isEmpty()) {
+    if (boot.isEmpty()) {
       settledBefore = Long.parseLong(fields[0]) - FileStatus.SETTLED.toSeconds();
-      boots = fields[1] + ProcFs.bootId();
+      boot = fields[1];
       return;
     }
     var links = Math.max(1, Long.parseLong(fields[LINKS]));
     var size = Long.parseLong(fields[SIZE]);
     var occupied = Long.parseLong(fields[BLOCKS]) * BLOCK_BYTES / links;
-    allocated += occupied;
-    length += size / links;
-    hasHoles |= size / links - occupied >= BLOCK_BYTES;
-    longest = Math.max(longest, size);
     // The number of blocks changes when the file system writes the file out.
     var fingerprint =
-        fingerprints.of(String.join(" ", boots, fields[CTIME], fields[PATH - 1], fields[PATH]));
+        fingerprints.of(String.join(" ", boot, fields[CTIME], fields[PATH - 1], fields[PATH]));
     var trusted = FileStatus.TRUSTED.contains(fields[FILE_SYSTEM]);
     if (!fingerprints.had(fingerprint)) {
       var name = fields[PATH];
@@ -148,27 +124,15 @@ class ChangeDetector extends BulkOutputStream {
       if (isLarge) {
         followRename(Long.parseUnsignedLong(fields[PATH - 1]), name);
       }
-      if (isLarge && large.size() < LARGE_MAX && XxHash.isAvailable() && isCopied(name)) {
+      if (isLarge && large.size() < LARGE_MAX && isCopied(name)) {
         large.add(name);
       }
-      changed += size / links;
-      changedFiles++;
-      lacking += Math.max(0, occupied - mark(fields[PATH]));
+      lacking += occupied;
+      mark(fields[PATH]);
     }
     if (trusted && Double.parseDouble(fields[CTIME]) < settledBefore) {
       fingerprints.add(fingerprint);
     }
-  }
-
-  /// The large files that may have changed, and whose copies [BlockSync] can update.
-  List<String> large() throws IOException {
-    var present = new ArrayList<String>();
-    for (var name : large) {
-      if (isCopied(name)) {
-        present.add(name);
-      }
-    }
-    return present;
   }
 
   /// Databases rename the segments of their log to use them again. Rsync would send them anew. A
@@ -196,25 +160,16 @@ class ChangeDetector extends BulkOutputStream {
     return Files.isRegularFile(file, NOFOLLOW_LINKS) && file.toRealPath().equals(file);
   }
 
-  /// Makes rsync transfer a file, and returns the length of the copy that rsync can reuse.
-  private long mark(String name) throws IOException {
+  /// Makes rsync transfer a file.
+  private void mark(String name) throws IOException {
     // Only a URI gives Java a name that is no valid text.
     var escaped = HexFormat.of().withPrefix("%").formatHex(name.getBytes(ISO_8859_1));
     var file = Path.of(URI.create(root + escaped.replace("%2f", "/")));
-    if (!Files.isRegularFile(file, NOFOLLOW_LINKS) || !file.toRealPath().equals(file)) {
-      return 0;
+    if (Files.isRegularFile(file, NOFOLLOW_LINKS) && file.toRealPath().equals(file)) {
+      outdate(file);
     }
-    return outdate(file);
   }
 
-  /// Works like [#mark], for a regular file of the copy.
-  long outdate(Path file) throws IOException {
-    // Rsync writes in place, also through a hard link that the source has broken.
-    if ((int) Files.getAttribute(file, "unix:nlink") > 1 || !Files.isWritable(file)) {
-      Files.delete(file);
-      return 0;
-    }
-    Files.setLastModifiedTime(file, wrongTime);
-    return Files.size(file);
-  }
+  /// Removes a regular file from the copy.
+  abstract void outdate(Path file) throws IOException;
 }

@@ -76,8 +76,9 @@ public final class LocalVolumeCopy {
     var changes = list(volume, now, watch);
     requireRoom(changes.lacking);
     copyLarge(volume, changes.large, watch);
-    var command = new ArrayList<>(List.of(Rsync.program(), "-rlptgoDHAXX", "--numeric-ids"));
-    command.addAll(List.of("--delete", "--sparse", "--modify-window=-1"));
+    // Without the second `X`, rsync leaves out attributes of its own.
+    var command = new ArrayList<>(List.of(Programs.require("rsync"), "-rlptgoDHAXX"));
+    command.addAll(List.of("--numeric-ids", "--delete", "--sparse", "--modify-window=-1"));
     command.addAll(Rsync.labelFilters(notes));
     // Rsync can't begin in a view that is attached nowhere.
     VolumeStaging.PARTS.stream()
@@ -122,9 +123,8 @@ public final class LocalVolumeCopy {
       var changes =
           new ChangeDetector(directory.toRealPath(), fingerprints, notes) {
             @Override
-            long outdate(Path file) throws IOException {
+            void outdate(Path file) throws IOException {
               keepInode(file);
-              return 0;
             }
           };
       Files.copy(list, changes);

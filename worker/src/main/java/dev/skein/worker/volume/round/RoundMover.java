@@ -14,10 +14,7 @@ import java.util.function.Consumer;
 
 /// Copies the volumes of a move that takes no standby's copy. Rounds without a freeze bring most of
 /// the data while the tasks run, and a round of the sealed volumes brings the rest.
-///
-/// @param older copies for the moves to and from a node that knows no such rounds
-public record RoundMover(RoundCopier rounds, VolumeCopier older, InstantSource clock)
-    implements VolumeCopier {
+public record RoundMover(RoundCopier rounds, InstantSource clock) implements VolumeCopier {
   private static final int LIVE_ROUNDS_MAX = 6;
 
   /// Another round follows if a round took less than this share of the previous round's time.
@@ -28,16 +25,15 @@ public record RoundMover(RoundCopier rounds, VolumeCopier older, InstantSource c
 
   @Override
   public Serving serve(VolumeOrder order, Path volumes) throws IOException {
-    return (order.getJob().getByRounds() ? rounds : older).serve(order, volumes);
+    requireRounds(order.getJob());
+    return rounds.serve(order, volumes);
   }
 
   @Override
   public long pull(VolumeOrder order, Path staging, Consumer<VolumeProgress> progress)
       throws IOException, InterruptedException {
     var job = order.getJob();
-    if (!job.getByRounds()) {
-      return older.pull(order, staging, progress);
-    }
+    requireRounds(job);
     var work = staging.resolve(WORK);
     discardIfPartlyMoved(job, staging);
     if (RoundCopier.isCopying(job)) {
@@ -47,6 +43,16 @@ public record RoundMover(RoundCopier rounds, VolumeCopier older, InstantSource c
     new StandbyCopy(work).moveInto(staging, job.getVolumesList());
     StandbyCopy.delete(work);
     return bytes;
+  }
+
+  /// Earlier releases stored moves with rsync, and a 0.9.0 leader still orders one if the other
+  /// node lacks libxxhash. The failure undoes the move.
+  private static void requireRounds(VolumeJob job) throws PermanentFailure {
+    if (!job.getByRounds()) {
+      throw new PermanentFailure(
+          "this move uses rsync, which skein no longer supports: repeat the move; a node that"
+              + " still runs 0.9.0 needs libxxhash for it");
+    }
   }
 
   /// The daemon has died between the last round and the mark that the copy is complete.

@@ -14,17 +14,16 @@ final class PageReader {
   static final int PAGE_BYTES = 8 << 10;
   static final int CHUNK_BYTES = 256 << 10;
 
+  private final XxHash hash;
   private final MemorySegment buffer;
   private final long seed;
   private final long zeros;
 
   PageReader(Arena arena, long seed) throws IOException {
-    if (!XxHash.isAvailable()) {
-      throw new IOException("libxxhash is missing: install the package libxxhash0 or xxhash-libs");
-    }
+    hash = XxHash.load();
     this.seed = seed;
     buffer = arena.allocate(CHUNK_BYTES, PAGE_BYTES);
-    zeros = XxHash.of(buffer.asSlice(0, PAGE_BYTES), seed);
+    zeros = hash.of(buffer.asSlice(0, PAGE_BYTES), seed);
   }
 
   static long pages(long bytes) {
@@ -51,7 +50,7 @@ final class PageReader {
       file.read(buffer.asSlice(0, length), offset);
       buffer.asSlice(length, (long) sums.length * PAGE_BYTES - length).fill((byte) 0);
       for (var i = 0; i < sums.length; i++) {
-        sums[i] = XxHash.of(buffer.asSlice((long) i * PAGE_BYTES, PAGE_BYTES), seed) ^ zeros;
+        sums[i] = hash.of(buffer.asSlice((long) i * PAGE_BYTES, PAGE_BYTES), seed) ^ zeros;
       }
     }
     return sums;

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 /// implementations are eight times slower, which would lengthen each freeze. Thread-safe.
 ///
 /// LWJGL's own loader would unpack the library to a predictable path in `/tmp`, where another user
-/// could replace it, and which hardened machines mount `noexec`. So this class loads it from memory.
+/// could replace it, and which hardened machines mount `noexec`. This class loads it from memory.
 @SuppressWarnings("restricted") // Calling a C function is what this class is for.
 public final class XxHash {
   private static final int MFD_CLOEXEC = 1;

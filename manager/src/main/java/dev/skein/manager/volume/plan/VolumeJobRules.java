@@ -314,6 +314,8 @@ public final class VolumeJobRules {
       VolumeJob job, VolumeGroup group, Node target, MoveTargets targets) {
     var node = StandbySettings.isFailover(job) ? NodeStates.asActive(target) : target;
     var refusal = targets.refusal(group, node, method(job));
-    return refusal != null || job.getVolumesCount() == 0 ? refusal : MoveTargets.lack(node, method(job));
+    return refusal != null || job.getVolumesCount() == 0
+        ? refusal
+        : MoveTargets.lack(node, method(job));
   }
 }

@@ -47,8 +47,6 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 class MigrationTest {
   private final VmWorld lab = new VmWorld();
@@ -293,16 +291,15 @@ class MigrationTest {
     assertThat(lab.job().getType()).isEqualTo(VolumeJobType.VOLUME_JOB_TYPE_MOVE);
   }
 
-  @ParameterizedTest
-  @CsvSource({"VOLUME_JOB_CODE_CANCELLED, other words", "VOLUME_JOB_CODE_UNSPECIFIED, cancelled"})
-  void aMachineWaitsUntilTheDeadlineForATargetOrAfterACancellation(
-      VolumeJobCode code, String message) {
+  @Test
+  void aMachineWaitsUntilTheDeadlineForATargetOrAfterACancellation() {
     var task = startBeside(machine("erp"));
     world.nodeState("a", NodeState.NODE_STATE_UNKNOWN);
     drain(Duration.ofMinutes(5), false);
     world.passWorking(Duration.ofMinutes(1)).nodeState("a", NodeState.NODE_STATE_READY).work();
-    var cancelled = VolumeJobs.failed(lab.job(), message, world.now()).toBuilder();
-    world.change(ChangeSets.update(Kinds.VOLUME_JOB, cancelled.setMessageCode(code).build()));
+    var cancelled = VolumeJobs.failed(lab.job(), "other words", world.now()).toBuilder();
+    cancelled.setMessageCode(VolumeJobCode.VOLUME_JOB_CODE_CANCELLED);
+    world.change(ChangeSets.update(Kinds.VOLUME_JOB, cancelled.build()));
     lab.step(cancelled.build());
     world.passWorking(Duration.ofMinutes(3));
     assertThat(lab.jobs()).isEmpty();

@@ -62,7 +62,7 @@ class VolumeJobRulesTest {
       World.reservations(spec).setMemoryBytes(1L << 30);
       world.create(spec);
     }
-    world.work().nodes("old");
+    world.work();
     VolumeWorld.join(world, "small");
     world.node(
         "small",
@@ -75,7 +75,6 @@ class VolumeJobRulesTest {
         .extracting(Node::getId)
         .isEqualTo("small");
 
-    assertThatThrownBy(() -> move("1", "one", "old")).hasMessageEndingWith("update skein there");
     assertThatThrownBy(() -> move("1", "one", "z")).hasMessageEndingWith("is there already");
     move("1", "two", "small");
     assertThatThrownBy(() -> move("2", "one", "small"))

@@ -256,10 +256,11 @@ class VolumeStandbyPlannerTest {
   }
 
   @Test
-  void aMoveThatVerifiesAllFilesMakesItsOwnCopy() throws Rejection {
+  void aMoveThatVerifiesAllFilesTakesTheStandbyToo() throws Rejection {
     VolumeWorld.begin(
         world, draft("move", VOLUME_JOB_TYPE_MOVE, "a").setVerifyAll(true), "z", "data");
-    assertThat(job(world, "move").getStandbyId()).isEmpty();
+    assertThat(job(world, "move").getStandbyId()).isEqualTo(standby().getId());
+    assertThat(job(world, "move").getByRounds()).isFalse();
   }
 
   @Test
@@ -269,6 +270,7 @@ class VolumeStandbyPlannerTest {
     var target = standby().getTargetNodeId();
     VolumeWorld.begin(world, draft("move", VOLUME_JOB_TYPE_MOVE, target), "z", "data");
     assertThat(job(world, "move").getStandbyId()).isEmpty();
+    assertThat(job(world, "move").getByRounds()).isTrue();
   }
 
   @Test

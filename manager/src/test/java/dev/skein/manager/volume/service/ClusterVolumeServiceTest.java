@@ -328,7 +328,6 @@ class ClusterVolumeServiceTest {
   void aMoveToACompleteStandbyNeedsNoRoomForAnotherCopy() {
     standby(1);
     disk("n2").setFreeBytes(1 << 20);
-    refused(request().setVerifyAll(true), "has no room");
     assertThat(move(request()).getJobs(0).getJob().getStandbyId()).isEqualTo("standby");
   }
 

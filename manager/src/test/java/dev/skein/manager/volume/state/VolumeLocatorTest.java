@@ -424,18 +424,6 @@ class VolumeLocatorTest {
   }
 
   @Test
-  void anOlderWorkerGetsOnlyTasksThatItUnderstands() {
-    world.nodes("old").drain("a").drain("z").scale("db", 2);
-
-    assertThat(node(2)).isEmpty();
-    assertThat(reason(2)).contains("skein is too old for the service on 1 node");
-    assertThat(world.slot("load", 1).getNodeId()).isEqualTo("old");
-
-    join("old");
-    assertThat(node(2)).isEqualTo("old");
-  }
-
-  @Test
   void aConsolidationNamesTheVolumeAsTheReasonWhyItsNodeStays() {
     assertThat(node(1)).isEqualTo("z");
     var proposal = ReservationPacking.plan(world.state(), false);

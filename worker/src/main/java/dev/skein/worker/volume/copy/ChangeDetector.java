@@ -20,7 +20,7 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 
 /// Finds the files of one volume that may have changed since the previous pass, and makes rsync
-/// compare their contents. Rsync itself skips a file whose size and mtime are the same.
+/// copy them. Rsync itself skips a file whose size and mtime are the same.
 ///
 /// Before each pass, `find` lists the files. A file's fingerprint covers its path, inode and ctime,
 /// which no program can set, and the node's boot, because a reboot may lose unwritten data. The

@@ -317,6 +317,8 @@ class ResticBackupsTest {
     }
     assertThat(lab.list()).as("drafts").isEmpty();
     order.getJobBuilder().setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING);
+    assertThat(lab.backUp(order).getCopied()).isTrue();
+    order.getJobBuilder().setUploading(true);
     var copy = lab.restore(lab.backUp(order).getSnapshots(0));
     assertThat(copy.resolve(file.getFileName())).hasSameBinaryContentAs(file);
   }

@@ -15,7 +15,6 @@ import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.volume.plan.MoveTargets;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.proto.v1.CreateObjectRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.NetworkSpec;
@@ -57,7 +56,6 @@ final class LanNetworkTest extends StackWorld {
           node.getStatusBuilder().setAddr(address);
           node.getDescriptionBuilder().addInterfacesBuilder().setName(link);
           node.getDescriptionBuilder().addCapabilitiesBuilder().setName("vm").setAvailable(true);
-          node.getDescriptionBuilder().addCapabilitiesBuilder().setName("rsync").setAvailable(true);
           return node;
         });
   }
@@ -122,14 +120,6 @@ final class LanNetworkTest extends StackWorld {
     assertThatThrownBy(() -> lan("other", PARENT + " " + text))
         .isInstanceOf(Rejection.class)
         .hasMessageContaining(reason);
-  }
-
-  @Test
-  void aClusterWithAnOlderManagerGetsNoLanNetwork() {
-    var cluster = requireNonNull(world.state().cluster()).toBuilder();
-    world.change(
-        ChangeSets.update(cluster.setFeatureLevel(Feature.FEATURE_MACHINES_VALUE).build()));
-    assertThatThrownBy(() -> lan("lan", PARENT)).hasMessageContaining("not all managers know");
   }
 
   @Test

@@ -61,11 +61,10 @@ final class BindConflictCheck {
   }
 
   /// Converts a project so that its relative binds find the volumes that the cluster has.
-  ConvertedStack convert(ComposeProject project, Diagnostics problems, int defaultsLevel)
-      throws IOException {
+  ConvertedStack convert(ComposeProject project, Diagnostics problems) throws IOException {
     var asks = problems.errors().isEmpty() && ConvertedStack.hasRelativeBinds(project);
     var report = asks ? ask(query()) : BindReport.getDefaultInstance();
-    return ConvertedStack.of(project, problems, report, defaultsLevel);
+    return ConvertedStack.of(project, problems, report);
   }
 
   /// Finds out what these shipments would change.
@@ -228,14 +227,7 @@ final class BindConflictCheck {
   }
 
   private BindReport ask(BindQuery.Builder query) throws IOException {
-    try {
-      var target = StackLookup.query(stack, "binds").toString();
-      return client.post(target, query.build(), BindReport.getDefaultInstance());
-    } catch (ApiException e) {
-      if (e.status() == 501 || e.isUnknownRoute()) {
-        return BindReport.newBuilder().setOutdated("the cluster runs an older version").build();
-      }
-      throw e;
-    }
+    var target = StackLookup.query(stack, "binds").toString();
+    return client.post(target, query.build(), BindReport.getDefaultInstance());
   }
 }

@@ -11,13 +11,11 @@ import dev.skein.api.http.ErrorResponses;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.common.time.Times;
-import dev.skein.model.cluster.KeptDefaults;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.image.RegistryAuths;
 import dev.skein.proto.v1.ComposeResult;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.Filter;
-import dev.skein.proto.v1.ListStacksRequest;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.PastedCompose;
 import dev.skein.proto.v1.PastedText;
@@ -55,12 +53,10 @@ public record ComposeEndpoints(
     var reopening = new Semaphore(1, true);
     return List.of(
         operation("GET /skein/v1/stacks/{name}/compose", "stack.pasted", DEPLOY)
-            .answers(PastedText.class, request -> reopen(request.parameter("name"), reopening))
-            .needsNewLeader("has no stack objects: update skein on all managers"),
+            .answers(PastedText.class, request -> reopen(request.parameter("name"), reopening)),
         operation("POST /skein/v1/stacks/{name}/compose", "stack.compose", DEPLOY)
             .takes(PastedCompose.class)
-            .answers(ComposeResult.class, request -> limited(request, places))
-            .needsNewLeader("has no stack objects: update skein on all managers"));
+            .answers(ComposeResult.class, request -> limited(request, places)));
   }
 
   private PastedText reopen(String stack, Semaphore turn)
@@ -154,12 +150,9 @@ public record ComposeEndpoints(
     var filter = Filter.newBuilder().setName("label").addValues(Tenant.LABEL + "=" + stack).build();
     var services = control.list(ObjectKind.OBJECT_KIND_SERVICE, List.of(filter), false);
     var state = registry.cluster().newest();
-    var stacks = control.call().listStacks(ListStacksRequest.getDefaultInstance());
-    var level = KeptDefaults.listed(stacks, stack);
     var deadline = clock.instant().plus(LOOKUP_TIME);
     return new ComposeReader.Target(
         stack,
-        level > 0 ? level : KeptDefaults.ofNew(state.cluster()),
         services.getObjectsList().stream().map(each -> each.getService().getSpec()).toList(),
         saved,
         state.objects(Kinds.SECRET).values().stream()

@@ -3,9 +3,7 @@ package dev.skein.manager.image.session;
 import dev.skein.manager.image.state.RegistryCopies;
 import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.session.feed.NodeFeed;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.DispatcherMessage;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HolderState;
 import dev.skein.proto.v1.HoldingsChanged;
 import dev.skein.proto.v1.Image;
@@ -51,8 +49,7 @@ public final class ImageFeed implements NodeFeed {
       }
     }
     for (var nodeId : nodeIds) {
-      var node = commit.after().node(nodeId);
-      if (node != null && FeatureLevels.level(node) >= Feature.FEATURE_MACHINES_VALUE) {
+      if (commit.after().node(nodeId) != null) {
         nudge(nodeId);
       }
     }

@@ -1,5 +1,6 @@
 package dev.skein.manager.session.dispatch;
 
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.common.time.Times;
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.manager.session.feed.FeedOutput;
@@ -130,7 +131,8 @@ final class SessionTable implements FeedOutput {
                     .setHeartbeatPeriod(Times.proto(period))
                     // Release 0.9.0 takes a leader without these two for an older one.
                     .setTakesLeaving(true)
-                    .setTakesRestarting(true)));
+                    .setTakesRestarting(true)
+                    .setFeatureLevel(FeatureLevels.PROGRAM)));
   }
 
   /// Sends all tasks of the session's node.

@@ -22,7 +22,6 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateTokenRequest;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.Principal;
@@ -265,12 +264,9 @@ final class TokenAdmissionTest {
     link(kept);
     code(session(kept));
     login(session(kept));
-    var level = Feature.FEATURE_PROJECTS_VALUE;
-    assertThat(RestoredTokens.changes(store.state(), level, true)).allMatch(Change::hasRemove);
-    assertThat(RestoredTokens.changes(store.state(), level - 1, false))
-        .noneMatch(Change::hasUpdate);
+    assertThat(RestoredTokens.changes(store.state(), true)).allMatch(Change::hasRemove);
 
-    store.commit(ChangeSets.of(NOW, RestoredTokens.changes(store.state(), level, false)));
+    store.commit(ChangeSets.of(NOW, RestoredTokens.changes(store.state(), false)));
 
     assertThat(store.state().objects(Kinds.TOKEN).values())
         .map(Token::getId)

@@ -165,7 +165,11 @@ class FailoverTest {
   @Test
   void aMachineThatWasShutDownGetsTimeToReturn() {
     world.nodeState("z", NODE_STATE_DOWN);
-    world.node("z", node -> node.getStatusBuilder().setMessageCode(NodeCode.NODE_CODE_SHUT_DOWN));
+    world.node(
+        "z",
+        node ->
+            node.setStatus(
+                node.getStatus().toBuilder().setMessageCode(NodeCode.NODE_CODE_SHUT_DOWN)));
     world.pass(FailoverRules.BOOT_WAIT.minusSeconds(1));
     assertWaits("it waits for the node");
     world.pass(Duration.ofSeconds(1));
@@ -189,7 +193,7 @@ class FailoverTest {
   @Test
   void aCancelHoldsForTheWholeOutageAndNoLonger() throws Rejection {
     lose();
-    var cancelled = VolumeJobRules.cancelled(world.state(), failover(), world.now());
+    var cancelled = VolumeJobRules.cancelled(failover(), world.now());
     world.change(
         ChangeSets.update(
             Kinds.VOLUME_JOB,

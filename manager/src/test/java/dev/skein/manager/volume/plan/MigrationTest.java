@@ -47,8 +47,6 @@ import java.util.Map;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 class MigrationTest {
   private final VmWorld lab = new VmWorld();
@@ -192,8 +190,6 @@ class MigrationTest {
           assertRefused(task, "a", reason);
           assertRefused(task, "", reason);
         });
-    world.nodes("old");
-    assertRefused(task, "old", "too old");
     assertRefused(task, "z", "there already");
   }
 
@@ -264,7 +260,6 @@ class MigrationTest {
     spec.getModeBuilder().getReplicatedBuilder().setReplicas(2);
     lab.start(spec);
     startBeside(machine("erp", "disk"));
-    List.of("z", "a").forEach(lab::installRsync);
     var ids = world.state().tasks().keys();
     drain(Duration.ZERO, true);
 
@@ -281,7 +276,6 @@ class MigrationTest {
   void aDrainPausesTriesAnotherTargetAndAtLastMovesTheMachineCold() {
     var task = startBeside(machine("erp", "disk"));
     lab.join("b", _ -> {});
-    List.of("z", "a", "b").forEach(lab::installRsync);
     drain(Duration.ofHours(1), true);
     var targets = new ArrayList<String>();
     for (var attempt = 0; attempt < 2; attempt++) {
@@ -297,16 +291,15 @@ class MigrationTest {
     assertThat(lab.job().getType()).isEqualTo(VolumeJobType.VOLUME_JOB_TYPE_MOVE);
   }
 
-  @ParameterizedTest
-  @CsvSource({"VOLUME_JOB_CODE_CANCELLED, other words", "VOLUME_JOB_CODE_UNSPECIFIED, cancelled"})
-  void aMachineWaitsUntilTheDeadlineForATargetOrAfterACancellation(
-      VolumeJobCode code, String message) {
+  @Test
+  void aMachineWaitsUntilTheDeadlineForATargetOrAfterACancellation() {
     var task = startBeside(machine("erp"));
     world.nodeState("a", NodeState.NODE_STATE_UNKNOWN);
     drain(Duration.ofMinutes(5), false);
     world.passWorking(Duration.ofMinutes(1)).nodeState("a", NodeState.NODE_STATE_READY).work();
-    var cancelled = VolumeJobs.failed(lab.job(), message, world.now()).toBuilder();
-    world.change(ChangeSets.update(Kinds.VOLUME_JOB, cancelled.setMessageCode(code).build()));
+    var cancelled = VolumeJobs.failed(lab.job(), "other words", world.now()).toBuilder();
+    cancelled.setMessageCode(VolumeJobCode.VOLUME_JOB_CODE_CANCELLED);
+    world.change(ChangeSets.update(Kinds.VOLUME_JOB, cancelled.build()));
     lab.step(cancelled.build());
     world.passWorking(Duration.ofMinutes(3));
     assertThat(lab.jobs()).isEmpty();

@@ -62,7 +62,7 @@ class VolumeJobRulesTest {
       World.reservations(spec).setMemoryBytes(1L << 30);
       world.create(spec);
     }
-    world.work().nodes("old");
+    world.work();
     VolumeWorld.join(world, "small");
     world.node(
         "small",
@@ -75,7 +75,6 @@ class VolumeJobRulesTest {
         .extracting(Node::getId)
         .isEqualTo("small");
 
-    assertThatThrownBy(() -> move("1", "one", "old")).hasMessageEndingWith("update skein there");
     assertThatThrownBy(() -> move("1", "one", "z")).hasMessageEndingWith("is there already");
     move("1", "two", "small");
     assertThatThrownBy(() -> move("2", "one", "small"))
@@ -97,7 +96,7 @@ class VolumeJobRulesTest {
         .hasMessageStartingWith("the move of volume v to node a (job 1) has not ended");
 
     var cancelled =
-        VolumeJobRules.cancelled(world.state(), VolumeWorld.job(world, "1"), world.now());
+        VolumeJobRules.cancelled(VolumeWorld.job(world, "1"), world.now());
     world.change(ChangeSets.update(Kinds.VOLUME_JOB, cancelled));
     move("3", "v", "a");
   }

@@ -3,7 +3,6 @@ package dev.skein.manager.stack;
 import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.route.state.RouteTable;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.route.RouteGuards;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.ServiceSpec;
@@ -26,7 +25,6 @@ final class HeldRoutes {
   /// @param isDone whether the step has completed the deployment
   static List<Route> after(ClusterState before, ClusterState after, Stack stack, boolean isDone) {
     var revision = Stacks.latest(stack);
-    var level = FeatureLevels.level(before.cluster());
     // An edit takes no steps, and leaves what a failed deployment has left.
     if (revision.getEdited() && revision.getRestores() == 0) {
       return stack.getHeldRoutesList();

@@ -11,6 +11,7 @@ import dev.skein.manager.session.DispatcherService;
 import dev.skein.manager.session.dispatch.Takeover;
 import dev.skein.manager.session.log.LogBroker;
 import dev.skein.model.access.Principals;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.overlay.TaskNetwork;
@@ -216,7 +217,10 @@ public final class Lab implements AutoCloseable {
                 onMesh.accept(table);
               },
               journal,
-              NodeDescription.newBuilder().setHostname(id).build(),
+              NodeDescription.newBuilder()
+                  .setHostname(id)
+                  .setFeatureLevel(FeatureLevels.PROGRAM)
+                  .build(),
               new AgentListener() {
                 @Override
                 public void managersChanged(dev.skein.proto.v1.ManagerList managers) {}

@@ -8,10 +8,12 @@ import static dev.skein.proto.v1.TaskState.TASK_STATE_RUNNING;
 import static dev.skein.proto.v1.TaskState.TASK_STATE_SHUTDOWN;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherGrpc;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.TaskStatus;
@@ -37,7 +39,11 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(180)
 final class SessionTest {
 
-  private static final AgentHello HELLO = AgentHello.newBuilder().setAddr("127.0.0.1").build();
+  private static final AgentHello HELLO =
+      AgentHello.newBuilder()
+          .setAddr("127.0.0.1")
+          .setDescription(NodeDescription.newBuilder().setFeatureLevel(FeatureLevels.PROGRAM))
+          .build();
 
   @AutoClose private final Lab lab = new Lab();
 

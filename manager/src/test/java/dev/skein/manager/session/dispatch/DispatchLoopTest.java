@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.capacity.stats.ClusterStats;
 import dev.skein.manager.session.log.LogBroker;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -60,6 +61,7 @@ final class DispatchLoopTest {
     var stream = new AgentStream(number, connection.node, "", connection);
     connection.onAccepted = () -> loop.received(stream, HEARTBEAT);
     var hello = AgentHello.newBuilder().setAddr(DispatchWorld.addressOf(connection.node));
+    hello.getDescriptionBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
     loop.opened(stream, AgentMessage.newBuilder().setHello(hello).build());
     return stream;
   }

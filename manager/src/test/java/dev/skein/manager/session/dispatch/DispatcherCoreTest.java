@@ -321,7 +321,10 @@ final class DispatcherCoreTest {
             "n1",
             AgentHello.newBuilder()
                 .setAddr("10.0.0.1")
-                .setDescription(NodeDescription.newBuilder().setHostname("x".repeat(600_000))));
+                .setDescription(
+                    NodeDescription.newBuilder()
+                        .setFeatureLevel(FeatureLevels.PROGRAM)
+                        .setHostname("x".repeat(600_000))));
     var other = world.open("n2");
     world.closed(other, false);
     world.pass(PERIOD.multipliedBy(4), bad);

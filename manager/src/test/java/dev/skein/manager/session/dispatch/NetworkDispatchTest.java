@@ -3,6 +3,7 @@ package dev.skein.manager.session.dispatch;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
@@ -77,6 +78,7 @@ class NetworkDispatchTest {
     var hello = AgentHello.newBuilder().setAddr(DispatchWorld.addressOf(node));
     hello
         .getDescriptionBuilder()
+        .setFeatureLevel(FeatureLevels.PROGRAM)
         .setDataPathAddr("192.168.0." + node.substring(1))
         .addCapabilitiesBuilder()
         .setName(Networks.OVERLAY_CAPABILITY)

@@ -11,7 +11,7 @@ import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.cluster.KeptDefaults;
+
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Change;

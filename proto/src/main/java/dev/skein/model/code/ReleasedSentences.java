@@ -9,8 +9,8 @@ import dev.skein.proto.v1.UpdateCode;
 import dev.skein.proto.v1.VolumeJobCode;
 import org.jspecify.annotations.Nullable;
 
-/// The sentences that programs below feature level 8 decide by, and their meanings. Older nodes and
-/// stored objects have these words without a code, so the words must not change.
+/// The sentences that releases below feature level 8 stored without a code, and their meanings. The
+/// migration and a node's journal read them, so the words must not change.
 ///
 /// Each method returns the unspecified code, or false, for any other text.
 public final class ReleasedSentences {
@@ -43,12 +43,6 @@ public final class ReleasedSentences {
 
   /// Begins the problem of a certificate's order that the CA has put off.
   public static final String RATE_LIMITED = "a rate limit of the CA is reached";
-
-  /// Begins the failure of a round that would freeze the tasks for too long.
-  public static final String ROUND_ABANDONED = "the round was abandoned";
-
-  /// The failure of a round whose changes don't fit into the owner's spool.
-  public static final String OWNER_FULL = "the owner's disk has no room for the changes of a round";
 
   /// The refusal of a manager that has heard from no leader since its start.
   public static final String NO_STATE =
@@ -112,25 +106,10 @@ public final class ReleasedSentences {
         : OrderCode.ORDER_CODE_UNSPECIFIED;
   }
 
-  /// Only the owner sends failures, so the standby's full disk has no sentence here.
-  static RoundCode ofRound(String failure) {
-    if (failure.contains(ROUND_ABANDONED)) {
-      return RoundCode.ROUND_CODE_ABANDONED;
-    }
-    return failure.contains(OWNER_FULL)
-        ? RoundCode.ROUND_CODE_OWNER_FULL
-        : RoundCode.ROUND_CODE_UNSPECIFIED;
-  }
-
   /// Whether a text that quotes a task's error names a lack of memory. The words may also be those
   /// of the task's own program.
   public static boolean mentionsLackOfMemory(String text) {
     return text.contains("out of memory");
-  }
-
-  /// Whether a daemon's refusal is about this field of the request's JSON.
-  public static boolean refusesField(String refusal, String field) {
-    return refusal.contains(field);
   }
 
   /// Whether a manager has refused a call because it does not know the swarm's state.

@@ -1,4 +1,4 @@
-/// The codes beside messages, and the sentences that older releases have in their place.
+/// The sentences that older releases stored in place of a code.
 @NullMarked
 package dev.skein.model.code;
 

@@ -1,7 +1,7 @@
 package dev.skein.system.sim;
 
 import com.google.protobuf.ProtocolMessageEnum;
-import dev.skein.model.code.MessageCodes;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeStatus;
 import dev.skein.proto.v1.Service;
@@ -13,8 +13,8 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobCode;
 import org.jspecify.annotations.Nullable;
 
-/// A stored code says what an older program reads from the message beside it. So no code outlasts
-/// its message, and no message loses its released words.
+/// A stored code says what the migration would read from the message beside it. So no code outlasts
+/// its message.
 final class CodeInvariant {
   private CodeInvariant() {}
 
@@ -43,19 +43,19 @@ final class CodeInvariant {
       case TaskStatus status when status.getErrCode() == TaskCode.TASK_CODE_BAD_DISK -> null;
       case TaskStatus status when status.getErrCodeValue() != 0 ->
           new Codes(
-              status.getErrCode(), MessageCodes.of(status.toBuilder().clearErrCode().build()));
+              status.getErrCode(), ReleasedSentences.codeOf(status.toBuilder().clearErrCode().build()));
       case NodeStatus status when status.getMessageCodeValue() != 0 ->
           new Codes(
               status.getMessageCode(),
-              MessageCodes.of(status.toBuilder().clearMessageCode().build()));
+              ReleasedSentences.ofNode(status.getMessage()));
       case UpdateStatus status when status.getMessageCodeValue() != 0 ->
           new Codes(
               status.getMessageCode(),
-              MessageCodes.of(status.toBuilder().clearMessageCode().build()));
+              ReleasedSentences.ofUpdate(status.getMessage()));
       case VolumeJob job when job.getMessageCode() == VolumeJobCode.VOLUME_JOB_CODE_NO_ROOM -> null;
       case VolumeJob job when job.getMessageCodeValue() != 0 ->
           new Codes(
-              job.getMessageCode(), MessageCodes.of(job.toBuilder().clearMessageCode().build()));
+              job.getMessageCode(), ReleasedSentences.ofVolumeJob(job.getMessage()));
       default -> null;
     };
   }

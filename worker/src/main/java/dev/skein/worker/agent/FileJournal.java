@@ -6,7 +6,7 @@ import dev.skein.common.time.Wakeup;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.Threads;
-import dev.skein.model.code.MessageCodes;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ManagerList;
@@ -170,7 +170,7 @@ public final class FileJournal implements AgentJournal {
     }
     // Releases up to 0.9.0 save an error without its code.
     var saved = noted.getTask().getStatus();
-    var status = saved.toBuilder().setErrCode(MessageCodes.of(saved)).build();
+    var status = saved.toBuilder().setErrCode(ReleasedSentences.codeOf(saved)).build();
     return WorkerTask.idle(noted, status, noted.getTask().getDesiredState());
   }
 

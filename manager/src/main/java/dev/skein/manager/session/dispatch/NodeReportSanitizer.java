@@ -6,7 +6,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.vm.session.VmReportSanitizer;
 import dev.skein.manager.volume.session.VolumeReportSanitizer;
-import dev.skein.model.code.MessageCodes;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.network.Lans;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.proto.v1.Capability;
@@ -352,7 +352,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
       return null;
     }
     var reported = status.toBuilder().setErrCodeValue(update.getErrCodeValue()).build();
-    return reported.toBuilder().setErrCode(MessageCodes.of(reported)).build();
+    return reported.toBuilder().setErrCode(ReleasedSentences.codeOf(reported)).build();
   }
 
   /// Returns the sanitized status, or null if this version does not know the state.

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 class FeatureLevelPlannerTest {
   private static final int PROGRAM = 5;
 
-  private final World world = new World().cluster(5);
+  private final World world = new World().cluster(5).featureLevel(1);
 
   @BeforeEach
   void twoManagersAndAWorker() {

@@ -7,7 +7,7 @@ import dev.skein.manager.plan.World;
 import dev.skein.manager.route.acme.AcmeFailure.Kind;
 import dev.skein.manager.route.state.CertificateStatus;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.code.MessageCodes;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.proto.v1.CertificateOrder;
 import dev.skein.proto.v1.OrderCode;
 import dev.skein.proto.v1.Route;
@@ -49,7 +49,7 @@ final class OrderCodesTest {
       throws Exception {
     failWith(kind, detail);
     assertThat(order().getProblemCode()).isEqualTo(code);
-    assertThat(MessageCodes.of(order().toBuilder().clearProblemCode().build())).isEqualTo(code);
+    assertThat(ReleasedSentences.ofOrder(order().getProblem())).isEqualTo(code);
 
     world.fault = () -> null;
     world.run(Duration.ofDays(1));

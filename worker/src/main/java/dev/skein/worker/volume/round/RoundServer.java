@@ -214,8 +214,8 @@ final class RoundServer {
     } catch (VolumeFreezer.PauseTimeoutException e) {
       throw new RoundFailure(
           RoundCode.ROUND_CODE_ABANDONED,
-          "%s, because it would freeze the tasks for more than %s: raise --standby-freeze-limit, or keep the volumes on XFS or Btrfs"
-              .formatted(ReleasedSentences.ROUND_ABANDONED, GoDuration.format(limit.toNanos())),
+          "the round was abandoned, because it would freeze the tasks for more than %s: raise --standby-freeze-limit, or keep the volumes on XFS or Btrfs"
+              .formatted( GoDuration.format(limit.toNanos())),
           e);
     } catch (VolumeFreezer.TaskChangedException e) {
       // This is likely when a first round meets the start of the tasks, so the next try comes soon.

@@ -214,7 +214,7 @@ final class RoundPasses {
 
   void requireRoom() throws IOException {
     if (disk.getUsableSpace() < floor && DiskCaches.makeRoom(work, floor) < floor) {
-      throw new RoundFailure(RoundCode.ROUND_CODE_OWNER_FULL, ReleasedSentences.OWNER_FULL);
+      throw new RoundFailure(RoundCode.ROUND_CODE_OWNER_FULL, "the owner's disk has no room for the changes of a round");
     }
   }
 }

@@ -21,7 +21,7 @@ import static dev.skein.worker.agent.task.TaskEffect.STOP;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.Duration;
-import dev.skein.model.code.MessageCodes;
+import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerSpec;
@@ -357,7 +357,7 @@ public final class TaskStateMachineTest {
     var status = on(running.withStatus(unchecked), exited).status();
 
     assertThat(status.getErrCode()).isEqualTo(code);
-    assertThat(MessageCodes.of(status.toBuilder().clearErrCode().build())).isEqualTo(code);
+    assertThat(ReleasedSentences.codeOf(status.toBuilder().clearErrCode().build())).isEqualTo(code);
   }
 
   @Test

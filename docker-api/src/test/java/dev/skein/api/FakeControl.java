@@ -223,7 +223,10 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
     } else if (!service.getVersion().equals(request.getVersion())) {
       fail(answer, Status.ABORTED, "update out of sequence");
     } else {
-      var spec = request.getRollback() ? service.getPreviousSpec() : ServiceCounts.filled(request.getSpec());
+      var spec =
+          request.getRollback()
+              ? service.getPreviousSpec()
+              : ServiceCounts.filled(request.getSpec());
       var updated =
           service.toBuilder()
               .setPreviousSpec(service.getSpec())

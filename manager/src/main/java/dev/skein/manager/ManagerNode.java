@@ -280,7 +280,14 @@ public final class ManagerNode implements AutoCloseable {
             new RepositoryChecker(store, questions, config.nodeId(), config.clock()),
             new Autoscaler(store, mutations, stats, config.steadyClock()),
             new Serving());
-    migration = new MigrationRoutine(config.nodeId(), store, config.clock(), MigrationRoutine.NODES_WAIT, duties, owner::failed);
+    migration =
+        new MigrationRoutine(
+            config.nodeId(),
+            store,
+            config.clock(),
+            MigrationRoutine.NODES_WAIT,
+            duties,
+            owner::failed);
     var reports = new DoctorReportBroker(config.nodeId(), owner::report, dispatcher::send, ids);
     var images = new ImageRecordsService(store, mutations, config.clock());
     var tokens = new TokenService(store, mutations, config.random(), config.clock());

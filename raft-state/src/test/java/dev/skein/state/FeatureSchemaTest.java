@@ -6,7 +6,6 @@ import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ChangeSet;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.SnapshotHeader;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

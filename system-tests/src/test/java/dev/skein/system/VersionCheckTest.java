@@ -2,13 +2,13 @@ package dev.skein.system;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.util.ArrayList;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Feature;
 import dev.skein.system.docs.Checkout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
@@ -48,7 +48,8 @@ final class VersionCheckTest {
   private static final Pattern NO_CHECK = Pattern.compile("(?s)(?!.*\\s(<|>|<=|>=|==|!=)\\s).*");
 
   private static final Pattern KEPT_IN_VARIABLE =
-      Pattern.compile("(?s).*\\b(var|int) \\w+ =.*(FeatureLevels\\.(level|known)|getFeatureLevel).*");
+      Pattern.compile(
+          "(?s).*\\b(var|int) \\w+ =.*(FeatureLevels\\.(level|known)|getFeatureLevel).*");
 
   @Test
   void everyFeatureIsNewerThanThePreviousRelease() {

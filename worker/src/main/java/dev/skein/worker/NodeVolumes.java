@@ -221,8 +221,8 @@ final class NodeVolumes implements AutoCloseable {
     return leader.ask(DispatcherGrpc::newBlockingStub, stub -> stub.findVolumeUsers(names));
   }
 
-  /// Adds the volumes, and the programs for backups. Only a node with volumes misses
-  /// those that it lacks.
+  /// Adds the volumes, and the programs for backups. Only a node with volumes misses those that it
+  /// lacks.
   void describe(NodeDescription.Builder description) {
     watcher.describe(description);
     // First, so that a disk that is set aside meanwhile is in one of the two lists.

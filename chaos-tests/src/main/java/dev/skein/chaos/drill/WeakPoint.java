@@ -26,11 +26,7 @@ public record WeakPoint(
   /// The stack's weak points now, the most serious first.
   public static List<WeakPoint> of(ChaosCluster cluster, String stack) throws IOException {
     var target = RequestTarget.of("/skein/v1/stacks", stack).path("/weak-points").toString();
-    return cluster.list(target)
-        .asList()
-        .stream()
-        .map(WeakPoint::of)
-        .toList();
+    return cluster.list(target).asList().stream().map(WeakPoint::of).toList();
   }
 
   static WeakPoint of(JsonElement json) {

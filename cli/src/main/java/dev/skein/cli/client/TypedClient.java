@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 /// The calls of an [EngineClient] that take and return protobuf messages.
 ///
 /// [#get] asks for protobuf's own format, which is quick to read. All else travels as JSON, as do
-/// the answers that the daemon adds fields to. JSON needs protobuf's
-/// descriptors, which are not in the start-up cache: the first use takes about 0.4 s.
+/// the answers that the daemon adds fields to. JSON needs protobuf's descriptors, which are not in
+/// the start-up cache: the first use takes about 0.4 s.
 ///
 /// Each `prototype` is the default instance of the answer's type.
 public sealed interface TypedClient permits EngineClient {

@@ -248,7 +248,11 @@ public final class BindImageFiles {
         tar.link(name, file.linkTarget());
       } else {
         try {
-          tar.file(name, file.mode() & PERMISSIONS, file.size(), () -> Files.newInputStream(file.path()));
+          tar.file(
+              name,
+              file.mode() & PERMISSIONS,
+              file.size(),
+              () -> Files.newInputStream(file.path()));
         } catch (IOException e) {
           if (e instanceof FileSystemException || Files.size(file.path()) == file.size()) {
             throw e;

@@ -43,9 +43,7 @@ final class TokenUseRecorder {
 
   void record(ClusterState state, Token token, Principal holder, Instant now) {
     var age = Duration.between(Times.instant(token.getLastUsedAt()), now).abs();
-    if (Tokens.isUseTracked(token)
-        && age.compareTo(PERIOD) >= 0
-        && mayCall(token.getId(), now)) {
+    if (Tokens.isUseTracked(token) && age.compareTo(PERIOD) >= 0 && mayCall(token.getId(), now)) {
       Thread.ofVirtual().name("token-use").start(() -> send(holder));
     }
   }

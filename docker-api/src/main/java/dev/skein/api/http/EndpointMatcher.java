@@ -69,7 +69,8 @@ public final class EndpointMatcher implements Responder {
 
   private static void refuseOldClient(RequestHead head) {
     var level = head.header(VersionSkew.HEADER);
-    if (LEVEL.matcher(level).matches() && VersionSkew.refuses(Integer.parseInt(level), head.uri())) {
+    if (LEVEL.matcher(level).matches()
+        && VersionSkew.refuses(Integer.parseInt(level), head.uri())) {
       throw badRequest(
           "this client is too old for the daemon, and nothing was changed: use a client of the"
               + " daemon's release, which \"skein version\" shows");

@@ -1,17 +1,15 @@
 package dev.skein.manager.backup;
 
-import dev.skein.manager.migration.Migration;
 import dev.skein.common.time.Times;
 import dev.skein.manager.backup.query.RestoredTokens;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
+import dev.skein.manager.migration.Migration;
 import dev.skein.manager.stack.ExpiringStacks;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.cluster.FeatureLevels;
-
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Change;
@@ -52,7 +50,8 @@ public final class RestoredState {
 
   private RestoredState() {}
 
-  /// Returns the backup with its state at this program's feature level, as the other methods need it.
+  /// Returns the backup with its state at this program's feature level, as the other methods need
+  /// it.
   public static ClusterBackup migrated(ClusterBackup backup, Instant now) throws IOException {
     return new ClusterBackup(backup.info(), Migration.toCurrentLevel(backup.state(), now));
   }
@@ -162,8 +161,7 @@ public final class RestoredState {
     for (var record : backup.state().objects(Kinds.PROBLEM_RECORD).values()) {
       changes.addChanges(ChangeSets.remove(Kinds.PROBLEM_RECORD, record.getId()));
     }
-    changes.addAllChanges(
-        RestoredTokens.changes(backup.state(), request.getRevokeTokens()));
+    changes.addAllChanges(RestoredTokens.changes(backup.state(), request.getRevokeTokens()));
     changes.addChanges(ChangeSets.create(heir.build())).addChanges(ChangeSets.update(restored));
     var applied = backup.state().apply(restoration.getIndex(), List.of(changes.build()));
     if (applied.outcomes().getFirst() instanceof ChangeOutcome.Conflict(var reason)) {

@@ -1,7 +1,7 @@
 package dev.skein.manager.migration;
 
-import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.manager.rpc.LeaderChannel;
+import dev.skein.manager.rpc.auth.Caller;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherGrpc;
 import io.grpc.Metadata;

@@ -3,10 +3,10 @@ package dev.skein.manager.migration;
 import dev.skein.common.time.Wait;
 import dev.skein.manager.leader.LeaderRoutine;
 import dev.skein.manager.leader.LeaderThread;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.OlderReleaseException;
-import dev.skein.manager.node.NodeNames;
 import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Node;
@@ -167,7 +167,8 @@ public final class MigrationRoutine implements LeaderRoutine {
       var awaited = state.nodes().values().stream().filter(this::mayRunOlderRelease).toList();
       if (!awaited.isEmpty()) {
         LOG.info(
-            "before it migrates the state, this manager waits up to {} s to learn the release of {}",
+            "before it migrates the state, this manager waits up to {} s to learn the release of"
+                + " {}",
             nodesWait.toSeconds(),
             awaited.stream().map(NodeNames::of).toList());
       }

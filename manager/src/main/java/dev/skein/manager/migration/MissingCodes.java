@@ -35,7 +35,9 @@ final class MissingCodes {
     return state.objects(kind).values().stream()
         .flatMap(object -> {
           var filled = withCode.apply(object);
-          return filled.equals(object) ? Stream.empty() : Stream.of(ChangeSets.update(kind, filled));
+          return filled.equals(object)
+              ? Stream.empty()
+              : Stream.of(ChangeSets.update(kind, filled));
         });
   }
 

@@ -44,9 +44,7 @@ public final class LossNotices {
         losses.stream()
             .filter(LossNotices::isTold)
             .collect(Collectors.groupingBy(Loss::getSubject));
-    if (bySubject.isEmpty()
-        || cluster == null
-        || state.objects(Kinds.ALERT_CHANNEL).size() == 0) {
+    if (bySubject.isEmpty() || cluster == null || state.objects(Kinds.ALERT_CHANNEL).size() == 0) {
       return List.of();
     }
     var notices = new ArrayList<>(recent(state, now));

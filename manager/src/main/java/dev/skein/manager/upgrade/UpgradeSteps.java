@@ -110,9 +110,7 @@ record UpgradeSteps(
     }
     if (report.getStage() != UPGRADE_STAGE_PREPARED) {
       return Optional.of(
-          NodeStates.isReady(node)
-              ? "it did not prepare within --timeout"
-              : "it is not ready");
+          NodeStates.isReady(node) ? "it did not prepare within --timeout" : "it is not ready");
     }
     if (report.getFeatureLevel() > level + 1) {
       return Optional.of(

@@ -27,8 +27,7 @@ class HostWarningsTest {
   private static final String IN_HOST_MODE = PORT.formatted("publish_mode: PUBLISH_MODE_HOST");
 
   private final Admission admission = new Admission(List::of, new SecureRandom());
-  private final World world =
-      new World().cluster(5).nodes("n1", "n2");
+  private final World world = new World().cluster(5).nodes("n1", "n2");
 
   private void host(String name, String text) throws Exception {
     var host = TextFormat.parse(text, NodeHost.class);

@@ -73,7 +73,8 @@ class MigrationRoutineTest {
     upgrading.getUpgradeBuilder().setState(UpgradeState.UPGRADE_STATE_ROLLING);
     lead(upgrading, LONG);
 
-    assertThat(failure.orTimeout(15, TimeUnit.SECONDS).join()).isInstanceOf(OlderReleaseException.class);
+    assertThat(failure.orTimeout(15, TimeUnit.SECONDS).join())
+        .isInstanceOf(OlderReleaseException.class);
     assertThat(store.state().cluster().getFeatureLevel()).isEqualTo(8);
   }
 

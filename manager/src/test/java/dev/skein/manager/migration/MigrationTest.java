@@ -105,7 +105,8 @@ class MigrationTest {
     migrate(FeatureLevels.OLDEST_PEER);
 
     var state = store.state();
-    assertThat(state.node("n").getStatus().getMessageCode()).isEqualTo(NodeCode.NODE_CODE_SHUT_DOWN);
+    assertThat(state.node("n").getStatus().getMessageCode())
+        .isEqualTo(NodeCode.NODE_CODE_SHUT_DOWN);
     assertThat(service("web").getUpdateStatus().getMessageCode())
         .isEqualTo(UpdateCode.UPDATE_CODE_AUTOMATIC_ROLLBACK);
     assertThat(state.task("killed").getStatus().getErrCode())
@@ -139,7 +140,9 @@ class MigrationTest {
 
     migrate(FeatureLevels.PROGRAM);
 
-    assertThat(store.state().services().values()).hasSize(30).allMatch(Service::getFromFirstRelease);
+    assertThat(store.state().services().values())
+        .hasSize(30)
+        .allMatch(Service::getFromFirstRelease);
   }
 
   private void foundAt(int level) {

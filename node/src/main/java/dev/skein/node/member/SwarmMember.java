@@ -1,12 +1,12 @@
 package dev.skein.node.member;
 
-import dev.skein.model.cluster.OlderReleaseException;
 import dev.skein.common.time.Wait;
 import dev.skein.host.file.BlobStore;
 import dev.skein.manager.ManagerNode;
 import dev.skein.manager.backup.RepositoryWriter;
 import dev.skein.manager.rpc.ManagerChannels;
 import dev.skein.model.access.AuditLog;
+import dev.skein.model.cluster.OlderReleaseException;
 import dev.skein.node.address.AddressWatch;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.backup.BackupBlobSources;

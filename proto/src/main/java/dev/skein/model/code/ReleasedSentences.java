@@ -2,7 +2,6 @@ package dev.skein.model.code;
 
 import dev.skein.proto.v1.NodeCode;
 import dev.skein.proto.v1.OrderCode;
-import dev.skein.proto.v1.RoundCode;
 import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskStatus;
 import dev.skein.proto.v1.UpdateCode;
@@ -69,8 +68,8 @@ public final class ReleasedSentences {
         : UpdateCode.UPDATE_CODE_UNSPECIFIED;
   }
 
-  /// Returns the status's code, or that of its error's words. Release 0.9.0 leaves the code out of a
-  /// node's journal, and so of what the node reports after a restart.
+  /// Returns the status's code, or that of its error's words. Release 0.9.0 leaves the code out of
+  /// a node's journal, and so of what the node reports after a restart.
   public static TaskCode codeOf(TaskStatus status) {
     return status.getErrCodeValue() == 0 ? ofTask(status.getErr()) : status.getErrCode();
   }

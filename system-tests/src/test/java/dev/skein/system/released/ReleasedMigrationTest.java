@@ -3,11 +3,8 @@ package dev.skein.system.released;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.leader.LeaderRoutine;
-import dev.skein.state.Kinds;
-import java.io.UncheckedIOException;
 import dev.skein.manager.migration.Migration;
 import dev.skein.manager.migration.MigrationRoutine;
-import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Service;
@@ -28,6 +25,7 @@ import dev.skein.state.seal.Keyring;
 import dev.skein.state.seal.Sealer;
 import dev.skein.testcluster.Await;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
@@ -37,7 +35,6 @@ import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Semaphore;
@@ -53,8 +50,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 final class ReleasedMigrationTest {
   /// All that a migration may change; it only adds to the rest.
   private static final Pattern CHANGED =
-      Pattern.compile(
-          "[^ ]+\\.(version\\.index|updated_at\\.\\w+|feature_level|spec_index) = .*");
+      Pattern.compile("[^ ]+\\.(version\\.index|updated_at\\.\\w+|feature_level|spec_index) = .*");
 
   private final List<Manager> managers = new ArrayList<>();
 
@@ -153,7 +149,9 @@ final class ReleasedMigrationTest {
   }
 
   private static List<String> withoutVersions(ClusterState state) {
-    return StoredObjects.entries(state).stream().filter(CHANGED.asMatchPredicate().negate()).toList();
+    return StoredObjects.entries(state).stream()
+        .filter(CHANGED.asMatchPredicate().negate())
+        .toList();
   }
 
   private static final class Group {
@@ -195,11 +193,21 @@ final class ReleasedMigrationTest {
       var machine = new ClusterStateMachine();
       raft =
           new RaftNode(
-              group.config(member), machine, group.keys, this, new SecureRandom(), System::nanoTime);
+              group.config(member),
+              machine,
+              group.keys,
+              this,
+              new SecureRandom(),
+              System::nanoTime);
       store = new RaftStore(raft, machine);
       migration =
           new MigrationRoutine(
-              "", this, InstantSource.system(), Duration.ZERO, List.of(this), Throwable::printStackTrace);
+              "",
+              this,
+              InstantSource.system(),
+              Duration.ZERO,
+              List.of(this),
+              Throwable::printStackTrace);
     }
 
     void start() {

@@ -43,19 +43,15 @@ final class CodeInvariant {
       case TaskStatus status when status.getErrCode() == TaskCode.TASK_CODE_BAD_DISK -> null;
       case TaskStatus status when status.getErrCodeValue() != 0 ->
           new Codes(
-              status.getErrCode(), ReleasedSentences.codeOf(status.toBuilder().clearErrCode().build()));
+              status.getErrCode(),
+              ReleasedSentences.codeOf(status.toBuilder().clearErrCode().build()));
       case NodeStatus status when status.getMessageCodeValue() != 0 ->
-          new Codes(
-              status.getMessageCode(),
-              ReleasedSentences.ofNode(status.getMessage()));
+          new Codes(status.getMessageCode(), ReleasedSentences.ofNode(status.getMessage()));
       case UpdateStatus status when status.getMessageCodeValue() != 0 ->
-          new Codes(
-              status.getMessageCode(),
-              ReleasedSentences.ofUpdate(status.getMessage()));
+          new Codes(status.getMessageCode(), ReleasedSentences.ofUpdate(status.getMessage()));
       case VolumeJob job when job.getMessageCode() == VolumeJobCode.VOLUME_JOB_CODE_NO_ROOM -> null;
       case VolumeJob job when job.getMessageCodeValue() != 0 ->
-          new Codes(
-              job.getMessageCode(), ReleasedSentences.ofVolumeJob(job.getMessage()));
+          new Codes(job.getMessageCode(), ReleasedSentences.ofVolumeJob(job.getMessage()));
       default -> null;
     };
   }

@@ -50,8 +50,7 @@ final class SimulatedVolumeJobs {
         state.nodes().keys().stream().flatMap(id -> VolumeGroup.allOn(state, id).stream()).toList();
     try {
       if (!unfinished.isEmpty() && chance.in(8)) {
-        var cancelled =
-            VolumeJobRules.cancelled(chance.of(unfinished), cluster.now());
+        var cancelled = VolumeJobRules.cancelled(chance.of(unfinished), cluster.now());
         cluster.propose(ChangeSets.update(Kinds.VOLUME_JOB, cancelled));
       } else if (!groups.isEmpty() && chance.in(2)) {
         // Sometimes two users ask at the same time.

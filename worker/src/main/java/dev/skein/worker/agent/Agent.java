@@ -504,7 +504,8 @@ public final class Agent implements AutoCloseable {
   }
 
   private final class SessionListener implements SessionKeeper.Listener {
-    private final LeaderReleaseCheck release = new LeaderReleaseCheck(() -> listener.leaderIsTooOld());
+    private final LeaderReleaseCheck release =
+        new LeaderReleaseCheck(() -> listener.leaderIsTooOld());
 
     @Override
     public void received(DispatcherMessage message, ManagerSession session) {

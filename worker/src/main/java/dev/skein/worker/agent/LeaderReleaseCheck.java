@@ -10,8 +10,8 @@ import java.util.function.Consumer;
 /// something else in places.
 ///
 /// Release 0.9.0 states no level either, but it is the first to give its tables a version. The
-/// messages of a leader without a level therefore wait for a version, or for the mesh's table without
-/// one. Every session gets that table at its start. Not thread-safe.
+/// messages of a leader without a level therefore wait for a version, or for the mesh's table
+/// without one. Every session gets that table at its start. Not thread-safe.
 final class LeaderReleaseCheck {
   private final Runnable tooOld;
   private final List<DispatcherMessage> held = new ArrayList<>();

@@ -78,8 +78,7 @@ final class LeaderlessRestartsTest {
 
   private void connect() {
     from(
-        DispatcherMessage.newBuilder()
-            .setAccepted(SessionAccepted.newBuilder().setSessionId("s")));
+        DispatcherMessage.newBuilder().setAccepted(SessionAccepted.newBuilder().setSessionId("s")));
   }
 
   private void assign(AssignedTask task) {

@@ -170,16 +170,15 @@ public final class UserCommands {
             EMAIL.named("sso-email-rm", "Remove an email address and end its sessions"))
         .naming(NAMING)
         .examples("skein user update ci --stack-add blog --share-rm network:database")
-        .calls(
-            (context, arguments, client) -> {
-              var name = arguments.name(0);
-              if (arguments.otherThan(Set.of()) == null) {
-                throw new UsageException("say what to change, for example with --role");
-              }
-              var _ = client.change(() -> replace(client, name, arguments));
-              context.println(name);
-              return ExitCode.SUCCESS;
-            });
+        .calls((context, arguments, client) -> {
+          var name = arguments.name(0);
+          if (arguments.otherThan(Set.of()) == null) {
+            throw new UsageException("say what to change, for example with --role");
+          }
+          var _ = client.change(() -> replace(client, name, arguments));
+          context.println(name);
+          return ExitCode.SUCCESS;
+        });
   }
 
   private static Empty replace(EngineClient client, String name, Arguments arguments)
@@ -268,20 +267,19 @@ public final class UserCommands {
     return Leaf.of("[OPTIONS]", "Show your user name and permissions.")
         .flags(ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only the name"))
         .examples("skein user whoami", "skein user whoami --format '{{.Role}}'")
-        .calls(
-            (context, arguments, client) -> {
-              var me = client.get("/skein/v1/whoami", Principal.getDefaultInstance());
-              var listing =
-                  new Listing<Principal>("Name")
-                      .column("Name", Principal::getUser)
-                      .column("Role", each -> HumanUnits.word(each.getRole()))
-                      .column("Stacks", each -> String.join(",", each.getStacksList()))
-                      .column("Shares", each -> text(each.getSharesList()))
-                      .column("Token", Principal::getTokenId)
-                      .optionalColumn("Person", Principal::getPerson)
-                      .optionalColumn("Hosts", each -> String.join(",", each.getRouteHostsList()));
-              return ListingFlags.print(context, arguments, listing.addAll(List.of(me)));
-            });
+        .calls((context, arguments, client) -> {
+          var me = client.get("/skein/v1/whoami", Principal.getDefaultInstance());
+          var listing =
+              new Listing<Principal>("Name")
+                  .column("Name", Principal::getUser)
+                  .column("Role", each -> HumanUnits.word(each.getRole()))
+                  .column("Stacks", each -> String.join(",", each.getStacksList()))
+                  .column("Shares", each -> text(each.getSharesList()))
+                  .column("Token", Principal::getTokenId)
+                  .optionalColumn("Person", Principal::getPerson)
+                  .optionalColumn("Hosts", each -> String.join(",", each.getRouteHostsList()));
+          return ListingFlags.print(context, arguments, listing.addAll(List.of(me)));
+        });
   }
 
   private static UserRole role(Arguments arguments) {

@@ -154,13 +154,12 @@ final class ChannelCommands {
     return Leaf.of("CHANNEL [CHANNEL...]", "Remove channels and discard their queued messages.")
         .naming(NAMING)
         .examples("skein alert channel rm chat")
-        .calls(
-            (context, arguments, client) -> {
-                  for (var name : arguments.positional()) {
-                    requireName(name);
-                  }
-                  return ForEachArgument.removing(PATH).run(context, arguments, client);
-                });
+        .calls((context, arguments, client) -> {
+          for (var name : arguments.positional()) {
+            requireName(name);
+          }
+          return ForEachArgument.removing(PATH).run(context, arguments, client);
+        });
   }
 
   static Leaf test() {

@@ -31,8 +31,7 @@ final class ProblemListCommand {
 
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    var list =
-        client.get("/skein/v1/problems", ProblemList.getDefaultInstance());
+    var list = client.get("/skein/v1/problems", ProblemList.getDefaultInstance());
     if (arguments.text("format") != null || arguments.is("quiet")) {
       var _ = ListingFlags.print(context, arguments, listing(list));
     } else if (list.getTotal() == 0) {

@@ -35,8 +35,7 @@ final class ClusterImageListing {
                 "PushedSince",
                 "PUSHED",
                 row -> HumanUnits.ago(row.image().getCreatedAt(), context.now()));
-    StoredImageList all =
-        client.get("/skein/v1/images", StoredImageList.getDefaultInstance());
+    StoredImageList all = client.get("/skein/v1/images", StoredImageList.getDefaultInstance());
     for (StoredImage image : all.getImagesList()) {
       for (String name : image.getTagsCount() == 0 ? List.of("<none>") : image.getTagsList()) {
         if (arguments.positional().stream().allMatch(asked -> matches(name, asked))) {

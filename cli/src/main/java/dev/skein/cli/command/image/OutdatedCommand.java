@@ -34,8 +34,7 @@ final class OutdatedCommand {
 
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    var list =
-        client.get("/skein/v1/images/outdated", OutdatedImageList.getDefaultInstance());
+    var list = client.get("/skein/v1/images/outdated", OutdatedImageList.getDefaultInstance());
     var rows = list.getServicesList();
     var format = arguments.text("format", "table");
     if (format.isEmpty() || format.equals("table")) {

@@ -29,8 +29,7 @@ final class RoutePublicCommand {
 
   private static int list(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    var exposure =
-        client.get("/skein/v1/exposure", Exposure.getDefaultInstance());
+    var exposure = client.get("/skein/v1/exposure", Exposure.getDefaultInstance());
     var listing =
         new Listing<OpenAddress>("Address")
             .column("Address", OpenAddress::getAddress)

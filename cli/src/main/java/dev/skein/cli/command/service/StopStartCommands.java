@@ -46,22 +46,21 @@ public final class StopStartCommands {
         .flags(TIMEOUT)
         .naming(Naming.SERVICES)
         .examples("skein service " + verb + " web")
-        .calls(
-            (context, arguments, client) -> {
-                  var request = StopStartRequest.newBuilder().setRerun(true).build();
-                  warnOfStop(context, List.of(verb));
-                  var code = ExitCode.SUCCESS;
-                  for (var name : arguments.positional()) {
-                    var target =
-                        RequestTarget.of("/skein/v1/services", ForEachArgument.requireName(name))
-                            .path("/" + verb);
-                    code = Math.max(code, follow(context, arguments, client, target, request));
-                    if (code == ExitCode.UNKNOWN) {
-                      break;
-                    }
-                  }
-                  return code;
-                });
+        .calls((context, arguments, client) -> {
+          var request = StopStartRequest.newBuilder().setRerun(true).build();
+          warnOfStop(context, List.of(verb));
+          var code = ExitCode.SUCCESS;
+          for (var name : arguments.positional()) {
+            var target =
+                RequestTarget.of("/skein/v1/services", ForEachArgument.requireName(name))
+                    .path("/" + verb);
+            code = Math.max(code, follow(context, arguments, client, target, request));
+            if (code == ExitCode.UNKNOWN) {
+              break;
+            }
+          }
+          return code;
+        });
   }
 
   /// Says what the tasks lose, if one of the operations is `stop`.

@@ -49,8 +49,7 @@ final class StackControlCommands {
             "skein stack " + name,
             "skein stack " + name + " web",
             "skein stack " + name + " shop web db")
-        .calls(
-            (context, arguments, client) -> run(context, arguments, client, operations));
+        .calls((context, arguments, client) -> run(context, arguments, client, operations));
   }
 
   private static int run(

@@ -146,8 +146,7 @@ final class StackRunCommand {
     var project = ComposeFiles.load(options, problems);
     var binds = new BindConflictCheck(context, arguments, client, target.stack());
     // In a stack that follows its tags too, a run takes the image that is deployed.
-    var conversion =
-        project == null ? null : binds.convert(project, problems);
+    var conversion = project == null ? null : binds.convert(project, problems);
     if (conversion == null || !problems.errors().isEmpty()) {
       ComposeFlags.report(context, problems);
     }

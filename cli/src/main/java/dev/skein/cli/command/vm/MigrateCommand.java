@@ -40,9 +40,7 @@ public final class MigrateCommand {
             Flag.bool("dry-run", "Only check the migration and show the destination"))
         .flags(VolumeJobProgress.FLAGS)
         .examples("skein task migrate erp", "skein task migrate erp.2 --to w2 --rate 50m")
-        .calls(
-            VolumeMoveCommands.PATIENCE_SECONDS,
-            MigrateCommand::migrate);
+        .calls(VolumeMoveCommands.PATIENCE_SECONDS, MigrateCommand::migrate);
   }
 
   private static int migrate(CommandContext context, Arguments arguments, EngineClient client)

@@ -160,22 +160,21 @@ final class RepositoryCommands {
         .calls(
             CHECK_SECONDS,
             (context, arguments, client) -> {
-                  var name = arguments.name(0);
-                  var target = RequestTarget.of(PATH, name).path("/check").toString();
-                  var error =
-                      RepositoryWaitNotice.during(
-                              context,
-                              name,
-                              () -> client.post(target, null, Repository.getDefaultInstance()))
-                          .getCheckError();
-                  if (!error.isEmpty()) {
-                    context.printError(
-                        "The check of repository %s failed: %s".formatted(name, error));
-                    return ExitCode.FAILURE;
-                  }
-                  context.println("The check of repository %s found no errors.".formatted(name));
-                  return ExitCode.SUCCESS;
-                });
+              var name = arguments.name(0);
+              var target = RequestTarget.of(PATH, name).path("/check").toString();
+              var error =
+                  RepositoryWaitNotice.during(
+                          context,
+                          name,
+                          () -> client.post(target, null, Repository.getDefaultInstance()))
+                      .getCheckError();
+              if (!error.isEmpty()) {
+                context.printError("The check of repository %s failed: %s".formatted(name, error));
+                return ExitCode.FAILURE;
+              }
+              context.println("The check of repository %s found no errors.".formatted(name));
+              return ExitCode.SUCCESS;
+            });
   }
 
   private static String lastCheck(Repository repository, Instant now) {

@@ -160,25 +160,25 @@ public final class VolumeBackupCommands {
         .calls(
             SECONDS,
             (context, arguments, client) -> {
-                  var request =
-                      ForgetSnapshotRequest.newBuilder()
-                          .setName(arguments.argument(0))
-                          .setSnapshot(arguments.argument(1))
-                          .setRepository(arguments.text("repository", ""))
-                          .build();
-                  var gone =
-                      RepositoryWaitNotice.during(
-                          context,
-                          request.getRepository(),
-                          () ->
-                              client.post(
-                                  "/skein/v1/volume-snapshots/forget",
-                                  request,
-                                  VolumeSnapshot.getDefaultInstance()));
-                  context.println(
-                      request.getSnapshot().equals("orphaned") ? gone.getVolume() : gone.getId());
-                  return ExitCode.SUCCESS;
-                });
+              var request =
+                  ForgetSnapshotRequest.newBuilder()
+                      .setName(arguments.argument(0))
+                      .setSnapshot(arguments.argument(1))
+                      .setRepository(arguments.text("repository", ""))
+                      .build();
+              var gone =
+                  RepositoryWaitNotice.during(
+                      context,
+                      request.getRepository(),
+                      () ->
+                          client.post(
+                              "/skein/v1/volume-snapshots/forget",
+                              request,
+                              VolumeSnapshot.getDefaultInstance()));
+              context.println(
+                  request.getSnapshot().equals("orphaned") ? gone.getVolume() : gone.getId());
+              return ExitCode.SUCCESS;
+            });
   }
 
   static Leaf restore() {

@@ -43,7 +43,8 @@ public record ConvertedStack(
   }
 
   /// The same for a cluster that may have volumes of the project's relative binds.
-  public static ConvertedStack of(ComposeProject project, Diagnostics problems, BindReport cluster) {
+  public static ConvertedStack of(
+      ComposeProject project, Diagnostics problems, BindReport cluster) {
     var root = ComposeKey.root(project, problems);
     // The number of services is checked first, because some rules compare all pairs of services.
     var services = root.get("services");

@@ -45,7 +45,9 @@ public record ChannelEndpoints(ControlClient control) {
             .answers(
                 AlertTestResults.class,
                 request ->
-                    alerts().withDeadlineAfter(TEST_SECONDS, TimeUnit.SECONDS).test(request.body())),
+                    alerts()
+                        .withDeadlineAfter(TEST_SECONDS, TimeUnit.SECONDS)
+                        .test(request.body())),
         operation("GET /skein/v1/alerts/mutes", "alert.mutes", ADMIN)
             .answers(MuteList.class, _ -> alerts().listMutes(Empty.getDefaultInstance())),
         operation("POST /skein/v1/alerts/mute", "alert.mute", ADMIN)

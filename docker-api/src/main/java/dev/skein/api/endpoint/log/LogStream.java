@@ -69,8 +69,7 @@ public record LogStream(ControlClient control) {
   /// `grep` is a pattern in RE2's syntax.
   public Operation<?, ?> search() {
     var path = "/skein/v1/logs" + TASK_OPTIONS + "&sources&stack&grep&ignoreCase";
-    return operation("GET " + path, "log.search", INSPECT)
-        .answers(FRAMES, this::search);
+    return operation("GET " + path, "log.search", INSPECT).answers(FRAMES, this::search);
   }
 
   private Response read(ObjectKind kind, ApiRequest<?> request) throws StatusException {

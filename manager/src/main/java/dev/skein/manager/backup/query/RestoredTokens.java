@@ -2,9 +2,7 @@ package dev.skein.manager.backup.query;
 
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.Token;

@@ -65,10 +65,7 @@ final class ImagePlacement {
   /// @param images all that are placed by these rules
   /// @param wake gets the times at which a choice may change
   ImagePlacement(
-      ClusterState state,
-      Collection<Image> images,
-      Instant now,
-      Consumer<Instant> wake) {
+      ClusterState state, Collection<Image> images, Instant now, Consumer<Instant> wake) {
     this.state = state;
     this.images = images;
     this.now = now;

@@ -6,12 +6,12 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_MEMORY;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_PROMOTION_STUCK;
 
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
@@ -63,12 +63,14 @@ public final class NodeProblems {
     var why = refusal == null ? node.getStatus().getMessage() : refusal;
     var cause = "Node %s is down%s.".formatted(name, why.isEmpty() ? "" : ": " + why);
     var argument = NodeNames.inCommands(seen.state(), node);
-    var isTooOld = description.hasPlatform() && FeatureLevels.level(node) < FeatureLevels.OLDEST_PEER;
+    var isTooOld =
+        description.hasPlatform() && FeatureLevels.level(node) < FeatureLevels.OLDEST_PEER;
     var repair =
         "%s If it is gone for good, run %s\"skein node rm %s\"."
             .formatted(
                 isTooOld
-                    ? "Its release is too old for this cluster: install this release there, and reboot it."
+                    ? "Its release is too old for this cluster: install this release there, and"
+                        + " reboot it."
                     : "Start its daemon, and run \"skein doctor\" there.",
                 node.hasManagerStatus() ? "\"skein node demote " + argument + "\" and " : "",
                 argument);

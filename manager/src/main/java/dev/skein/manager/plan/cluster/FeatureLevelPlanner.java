@@ -6,7 +6,6 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.model.cluster.FeatureLevels;
-
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.state.ClusterState;

@@ -47,8 +47,7 @@ public final class DoctorReportBroker extends ReportsGrpc.ReportsImplBase {
       }
       return asked.reply().get(UnaryResponse.SECONDS_MAX, TimeUnit.SECONDS);
     } catch (TimeoutException | ExecutionException e) {
-      throw Rejection.notFound(
-          "it has a session, but sends no report: it hangs");
+      throw Rejection.notFound("it has a session, but sends no report: it hangs");
     } finally {
       asked.reply().cancel(false);
     }

@@ -4,11 +4,11 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.common.net.Cidr;
 import dev.skein.manager.floating.state.ClusterFloating;
+import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.model.network.Ports;
 import dev.skein.model.route.RouteCheck;
 import dev.skein.proto.v1.AppProtocol;

@@ -165,9 +165,7 @@ public final class ServiceAdmission {
     checkTasks(state, tasks(service.getSpec()), spec);
     SingletonRules.checkDeclaration(state, service, spec);
     var changed =
-        request.getRollback()
-            ? rolledBack(service, spec, now)
-            : updated(state, service, spec, now);
+        request.getRollback() ? rolledBack(service, spec, now) : updated(state, service, spec, now);
     var restored =
         request.getRollback() ? NameAuthors.ofDeployers(state, service) : Set.<String>of();
     changed = NameAuthors.recorded(state, changed, restored::contains);

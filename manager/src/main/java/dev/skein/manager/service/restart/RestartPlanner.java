@@ -1,6 +1,7 @@
 package dev.skein.manager.service.restart;
 
 import dev.skein.common.time.Times;
+import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
@@ -18,7 +19,6 @@ import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.singleton.state.LeaseHolders;
 import dev.skein.manager.volume.state.Replicas;
-import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;

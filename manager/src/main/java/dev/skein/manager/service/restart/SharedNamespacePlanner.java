@@ -58,8 +58,7 @@ public final class SharedNamespacePlanner implements Planner {
       var slot = Slot.of(task);
       plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       if (SlotHistory.of(state, slot).filling().size() == 1) {
-        var successor =
-            tasks.successor(service, task, slot, TaskState.TASK_STATE_READY, now);
+        var successor = tasks.successor(service, task, slot, TaskState.TASK_STATE_READY, now);
         plan.create(HeldCapacity.hold(successor, nextNodeOfOwner(state, task)).build());
       }
     }

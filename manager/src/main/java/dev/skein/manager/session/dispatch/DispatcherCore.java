@@ -1,6 +1,5 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.common.time.Times;
 import dev.skein.manager.floating.session.FloatingFeed;
 import dev.skein.manager.image.session.ImageFeed;
@@ -13,6 +12,7 @@ import dev.skein.manager.tunnel.session.TunnelFeed;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.manager.volume.session.VolumeFeed;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.RootCertificates;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.AgentHello;

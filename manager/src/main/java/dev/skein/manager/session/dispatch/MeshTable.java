@@ -3,6 +3,7 @@ package dev.skein.manager.session.dispatch;
 import static java.util.stream.Collectors.toSet;
 
 import dev.skein.common.time.Times;
+import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.route.state.RouteReferences;
@@ -12,7 +13,6 @@ import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.session.feed.TableHistory;
 import dev.skein.manager.session.network.LostTasks;
 import dev.skein.model.access.ApiToken;
-import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.model.network.Ports;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.route.Routes;

@@ -1,12 +1,12 @@
 package dev.skein.manager.session.dispatch;
 
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.common.time.Times;
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.manager.session.feed.FeedOutput;
 import dev.skein.manager.session.feed.FirewallPolicies;
 import dev.skein.manager.session.feed.SecretDelivery;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Assignments;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.DispatcherMessage;

@@ -1,5 +1,6 @@
 package dev.skein.manager.session.feed;
 
+import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.SlotIdentities;
@@ -7,7 +8,6 @@ import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AssignedTask;

@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.plan;
 
+import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
@@ -11,12 +12,10 @@ import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.BackupSettings;
 import dev.skein.proto.v1.Change;
-import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
@@ -35,7 +34,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.TreeSet;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /// Begins the backups of volumes when they are due. The state keeps each replica's latest backup,
 /// so no due time has two backups under any leader, and all missed times together get one backup. A

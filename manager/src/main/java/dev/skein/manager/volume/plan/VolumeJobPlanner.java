@@ -358,8 +358,7 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
         var service = revisions(last);
         if (isEmptied && ServiceStates.getsTasks(service.service())) {
           var successor =
-              factory.successor(
-                  service.service(), last, slot, TaskState.TASK_STATE_READY, now);
+              factory.successor(service.service(), last, slot, TaskState.TASK_STATE_READY, now);
           var nodeId = VolumeJobRules.changesNode(job) ? job.getTargetNodeId() : last.getNodeId();
           plan.create(HeldCapacity.hold(successor, nodeId).build());
         }

@@ -350,8 +350,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
   private record Cancel(String ref, Instant now) implements Mutation.WithRules {
     @Override
     public AdmissionResult decide(ClusterState state) throws Rejection {
-      var job =
-          VolumeJobRules.cancelled(ObjectLookup.object(state, Kinds.VOLUME_JOB, ref), now);
+      var job = VolumeJobRules.cancelled(ObjectLookup.object(state, Kinds.VOLUME_JOB, ref), now);
       return AdmissionResult.of(job.getId(), ChangeSets.update(Kinds.VOLUME_JOB, job));
     }
   }

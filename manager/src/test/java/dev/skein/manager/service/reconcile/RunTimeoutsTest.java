@@ -29,8 +29,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /// Cron jobs whose runs hang, with and without a timeout. The world's clock starts at midnight.
 class RunTimeoutsTest {
-  private final World world =
-      new World().cluster(1).nodes("a", "b");
+  private final World world = new World().cluster(1).nodes("a", "b");
 
   private static ServiceSpec.Builder job(String cron, ScheduleConcurrency concurrency) {
     var job = World.replicated("sum", 0);

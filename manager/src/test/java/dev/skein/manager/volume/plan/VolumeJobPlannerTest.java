@@ -324,8 +324,7 @@ class VolumeJobPlannerTest {
       assertThat(world.running("db")).isEmpty();
       if (name.equals("cancelled")) {
         world.change(
-            ChangeSets.update(
-                Kinds.VOLUME_JOB, VolumeJobRules.cancelled(job(), world.now())));
+            ChangeSets.update(Kinds.VOLUME_JOB, VolumeJobRules.cancelled(job(), world.now())));
       } else {
         reach(VOLUME_JOB_PHASE_DONE);
       }

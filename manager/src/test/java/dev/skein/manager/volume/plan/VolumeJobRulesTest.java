@@ -95,8 +95,7 @@ class VolumeJobRulesTest {
     assertThatThrownBy(() -> move("3", "v", "a"))
         .hasMessageStartingWith("the move of volume v to node a (job 1) has not ended");
 
-    var cancelled =
-        VolumeJobRules.cancelled(VolumeWorld.job(world, "1"), world.now());
+    var cancelled = VolumeJobRules.cancelled(VolumeWorld.job(world, "1"), world.now());
     world.change(ChangeSets.update(Kinds.VOLUME_JOB, cancelled));
     move("3", "v", "a");
   }

@@ -2,7 +2,6 @@ package dev.skein.worker.volume.round;
 
 import dev.skein.common.time.GoDuration;
 import dev.skein.common.time.Times;
-import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.RoundCode;
 import dev.skein.proto.v1.VolumeJob;
@@ -215,7 +214,7 @@ final class RoundServer {
       throw new RoundFailure(
           RoundCode.ROUND_CODE_ABANDONED,
           "the round was abandoned, because it would freeze the tasks for more than %s: raise --standby-freeze-limit, or keep the volumes on XFS or Btrfs"
-              .formatted( GoDuration.format(limit.toNanos())),
+              .formatted(GoDuration.format(limit.toNanos())),
           e);
     } catch (VolumeFreezer.TaskChangedException e) {
       // This is likely when a first round meets the start of the tasks, so the next try comes soon.

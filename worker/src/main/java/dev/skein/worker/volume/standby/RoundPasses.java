@@ -6,7 +6,6 @@ import dev.skein.host.file.DiskSpace;
 import dev.skein.host.file.FileStatus;
 import dev.skein.host.file.OpenFile;
 import dev.skein.host.file.PathHandle;
-import dev.skein.model.code.ReleasedSentences;
 import dev.skein.proto.v1.RoundCode;
 import dev.skein.worker.volume.Watch;
 import java.io.IOException;
@@ -214,7 +213,9 @@ final class RoundPasses {
 
   void requireRoom() throws IOException {
     if (disk.getUsableSpace() < floor && DiskCaches.makeRoom(work, floor) < floor) {
-      throw new RoundFailure(RoundCode.ROUND_CODE_OWNER_FULL, "the owner's disk has no room for the changes of a round");
+      throw new RoundFailure(
+          RoundCode.ROUND_CODE_OWNER_FULL,
+          "the owner's disk has no room for the changes of a round");
     }
   }
 }

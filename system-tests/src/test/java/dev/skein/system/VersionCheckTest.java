@@ -12,44 +12,43 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Keeps checks for the feature levels up to the previous release out of the program. A statement
-/// may use a level only together with a [Feature], and only newer features exist.
+/// Keeps checks for the feature levels up to the previous release out of the program. Code may
+/// compare a level only with a [Feature], and only newer features exist.
 final class VersionCheckTest {
-  /// The classes that need levels for another purpose.
+  /// The classes that need fixed levels for another purpose.
   private static final Set<String> EXEMPT =
       Set.of(
-          // The mechanism itself
-          "FeatureLevels",
-          "FeatureLevelPlanner",
-          "Admission",
-          "NodeRequirements",
           // The migration, and the replay of old log entries
           "Migration",
           "MigrationRoutine",
-          "MigrationInterceptor",
           "ImageKind",
           // Refusals of releases that are too old or too new
+          "FeatureLevels",
           "LeaderReleaseCheck",
-          "UpgradeSteps",
-          "ClusterBackup");
+          "VersionSkew",
+          "HttpConnection",
+          "ProxySupervisor");
 
   private static final Pattern COMMENT = Pattern.compile("(?m)^\\s*//.*$");
-  private static final Pattern LEVEL =
-      Pattern.compile(
-          "FeatureLevels(\\.|::)(level|known|OLDEST_PEER)\\b|getFeatureLevel\\b|[fF]eature_?[lL]evel\\b");
+  private static final Pattern USES_LEVELS = Pattern.compile("[fF]eature_?[lL]evel");
 
-  /// Only passes a level on, or shows it.
-  private static final Pattern NO_CHECK = Pattern.compile("(?s)(?!.*\\s(<|>|<=|>=|==|!=)\\s).*");
+  /// A level, or a call that returns one.
+  private static final String LEVEL =
+      "(\\w*[lL]evel(\\((?:[^()]|\\([^()]*\\))*\\))?|known\\(\\w*\\)|Level\", \\d+\\))";
 
-  private static final Pattern KEPT_IN_VARIABLE =
-      Pattern.compile(
-          "(?s).*\\b(var|int) \\w+ =.*(FeatureLevels\\.(level|known)|getFeatureLevel).*");
+  /// A number, or a constant that is neither this program's level nor a feature.
+  private static final String FIXED =
+      "(?<![\\w.])(\\d+|(\\w+\\.)?(?!PROGRAM\\b|FEATURE_)[A-Z][A-Z_]+)\\b(?!\\.)";
+
+  private static final String COMPARISON = "\\s+(<|>|<=|>=|===?|!==?)\\s+";
+  private static final Pattern CHECK =
+      Pattern.compile(LEVEL + COMPARISON + FIXED + "|" + FIXED + COMPARISON + "[\\w.]*" + LEVEL);
 
   @Test
   void everyFeatureIsNewerThanThePreviousRelease() {
@@ -79,7 +78,8 @@ final class VersionCheckTest {
       strings = {
         "if (FeatureLevels.level(node) < 13) {",
         "return cluster.getFeatureLevel()\n    >= OWNERS;",
-        "var level = FeatureLevels.level(state.cluster());",
+        "var level = FeatureLevels.level(state.cluster()); return level < 12;",
+        "return 9 <= FeatureLevels.level(state.cluster());",
         "return session.featureLevel == FeatureLevels.OLDEST_PEER;",
         "if (Json.number(info, \"Cluster.FeatureLevel\", 0) < 7) {"
       })
@@ -87,14 +87,22 @@ final class VersionCheckTest {
     assertThat(checks(source)).hasSize(1);
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "if (FeatureLevels.level(node) < Feature.FEATURE_SAFE_DEFAULTS.getNumber()) {",
+        "return cluster.getFeatureLevel() > FeatureLevels.PROGRAM;",
+        "return FeatureLevels.level(node) < level;"
+      })
+  void aComparisonWithANewOrAVariableLevelIsAllowed(String source) {
+    assertThat(checks(source)).isEmpty();
+  }
+
   private static List<String> checks(String source) {
-    return Stream.of(COMMENT.matcher(source).replaceAll("").split("[;{}]"))
-        .filter(statement -> LEVEL.matcher(statement).find())
-        .filter(statement -> !statement.contains("Feature.FEATURE_"))
-        .filter(statement ->
-            !NO_CHECK.matcher(statement).matches() || KEPT_IN_VARIABLE.matcher(statement).matches())
-        .map(String::strip)
-        .toList();
+    var code = COMMENT.matcher(source).replaceAll("");
+    return USES_LEVELS.matcher(code).find()
+        ? CHECK.matcher(code).results().map(MatchResult::group).toList()
+        : List.of();
   }
 
   private static List<Path> mainSources() throws IOException {

@@ -150,13 +150,10 @@ public final class Migration {
   }
 
   private static Service withOldDefaults(Cluster cluster, Service service) {
-    var recorded =
-        service.toBuilder().setFromFirstRelease(OldDefaults.isFromFirstRelease(cluster, service));
-    if (OldDefaults.hasLongPauseLimit(cluster, service)) {
-      var backup = OldDefaults.withLongPauseLimit(service.getSpec().getVolumeBackup());
-      recorded.getSpecBuilder().setVolumeBackup(backup);
-    }
-    return recorded.build();
+    return service.toBuilder()
+        .setFromFirstRelease(OldDefaults.isFromFirstRelease(cluster, service))
+        .setLongBackupPause(OldDefaults.hasLongPauseLimit(cluster, service))
+        .build();
   }
 
   /// Returns the first changes that fit into one change set.

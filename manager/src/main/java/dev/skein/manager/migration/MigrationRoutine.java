@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
 /// Begins a leader's other routines once the state has at least the previous release's level, and
 /// completes the [Migration] when `FeatureLevelPlanner` has raised the level to this program's.
 ///
-/// No release before the previous one can read migrated state. So if a node still runs one, this
-/// manager stops before it changes anything.
+/// No release before the previous one can work with this one. So if a node still runs one while the
+/// cluster can return to an earlier release, this manager stops before it changes anything.
 public final class MigrationRoutine implements LeaderRoutine {
   private static final Logger LOG = LoggerFactory.getLogger(MigrationRoutine.class);
 
@@ -72,7 +72,8 @@ public final class MigrationRoutine implements LeaderRoutine {
 
   /// Whether a leader must not serve its state yet.
   public boolean isPending() {
-    return !hasBegunRoutines && !nextChanges().isEmpty();
+    return !hasBegunRoutines
+        && !(nextChanges().isEmpty() && possiblyOlder(store.state()).isEmpty());
   }
 
   /// Notes the feature level of a node that has tried to connect.
@@ -114,6 +115,20 @@ public final class MigrationRoutine implements LeaderRoutine {
     return Migration.nextChanges(store.state(), FeatureLevels.OLDEST_PEER, clock.instant());
   }
 
+  private static boolean isCurrent(ClusterState state) {
+    return FeatureLevels.level(state.cluster()) >= FeatureLevels.PROGRAM;
+  }
+
+  /// The other nodes that may still run a release before the previous one.
+  private List<Node> possiblyOlder(ClusterState state) {
+    return isCurrent(state)
+        ? List.of()
+        : state.nodes().values().stream()
+            .filter(node -> !node.getId().equals(nodeId) && !NodeStates.isDown(node))
+            .filter(node -> FeatureLevels.level(node) < FeatureLevels.OLDEST_PEER)
+            .toList();
+  }
+
   /// One leadership.
   private final class Run extends LeaderThread {
     Run() {
@@ -139,10 +154,6 @@ public final class MigrationRoutine implements LeaderRoutine {
       }
     }
 
-    private static boolean isCurrent(ClusterState state) {
-      return FeatureLevels.level(state.cluster()) >= FeatureLevels.PROGRAM;
-    }
-
     private void migrate() throws InterruptedException {
       for (var changes = nextChanges(); !changes.isEmpty(); changes = nextChanges()) {
         try {
@@ -158,13 +169,10 @@ public final class MigrationRoutine implements LeaderRoutine {
 
     private void requireNoOlderNode() throws OlderReleaseException, InterruptedException {
       var state = store.state();
-      if (FeatureLevels.level(state.cluster()) >= FeatureLevels.OLDEST_PEER) {
-        return;
+      if (isOnTrialAfterSkip(state)) {
+        throw OlderReleaseException.ofSkippingUpgrade();
       }
-      if (Upgrades.mayGoBack(state)) {
-        throw new OlderReleaseException("the cluster that \"skein swarm upgrade\" is upgrading");
-      }
-      var awaited = state.nodes().values().stream().filter(this::mayRunOlderRelease).toList();
+      var awaited = possiblyOlder(state);
       if (!awaited.isEmpty()) {
         LOG.info(
             "before it migrates the state, this manager waits up to {} s to learn the release of"
@@ -183,17 +191,19 @@ public final class MigrationRoutine implements LeaderRoutine {
       requireCurrent(state);
     }
 
-    private boolean mayRunOlderRelease(Node node) {
-      return !node.getId().equals(nodeId)
-          && !NodeStates.isDown(node)
-          && FeatureLevels.level(node) < FeatureLevels.OLDEST_PEER;
+    /// The upgrader of such a release must be able to put it back.
+    private boolean isOnTrialAfterSkip(ClusterState state) {
+      var step = Upgrades.unsettled(Upgrades.of(state));
+      return FeatureLevels.level(state.cluster()) < FeatureLevels.OLDEST_PEER
+          && step != null
+          && step.getNodeId().equals(nodeId);
     }
 
     private void requireCurrent(ClusterState state) throws OlderReleaseException {
       for (var each : heard.entrySet()) {
         var node = state.node(each.getKey());
         if (node != null && each.getValue() < FeatureLevels.OLDEST_PEER) {
-          throw new OlderReleaseException("node " + NodeNames.of(node));
+          throw OlderReleaseException.of("node " + NodeNames.of(node));
         }
       }
     }

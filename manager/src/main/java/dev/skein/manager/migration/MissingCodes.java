@@ -2,6 +2,7 @@ package dev.skein.manager.migration;
 
 import com.google.protobuf.Message;
 import dev.skein.model.code.ReleasedSentences;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Node;
@@ -57,10 +58,11 @@ final class MissingCodes {
         : service.toBuilder().setUpdateStatus(status.toBuilder().setMessageCode(code)).build();
   }
 
+  /// Leaves a task that has ended, because an update would make its failure look recent.
   private static Task withCode(Task task) {
     var status = task.getStatus();
     var code = ReleasedSentences.codeOf(status);
-    return code == status.getErrCode()
+    return code == status.getErrCode() || TaskStates.isTerminal(status.getState())
         ? task
         : task.toBuilder().setStatus(status.toBuilder().setErrCode(code)).build();
   }

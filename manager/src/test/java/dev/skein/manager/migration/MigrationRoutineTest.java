@@ -8,6 +8,7 @@ import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.OlderReleaseException;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.UpgradeState;
+import dev.skein.proto.v1.UpgradeStepState;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Fixtures;
 import dev.skein.state.InMemoryStore;
@@ -19,6 +20,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// The leader is `m`, and the worker `w` last ran an old release.
 class MigrationRoutineTest {
@@ -53,9 +56,11 @@ class MigrationRoutineTest {
     await("the routines", () -> !events.isEmpty());
   }
 
-  @Test
-  void aNodeThatStillRunsAnOlderReleaseStopsTheLeaderBeforeAnyChange() {
-    lead(cluster(8), LONG);
+  /// The level is 13 as soon as the managers run 0.9.0.
+  @ParameterizedTest
+  @ValueSource(ints = {8, 13})
+  void aNodeThatStillRunsAnOlderReleaseStopsTheLeaderBeforeAnyChange(int level) {
+    lead(cluster(level), LONG);
     var before = store.state();
 
     migration.heard("w", 8);
@@ -69,13 +74,21 @@ class MigrationRoutineTest {
 
   @Test
   void anOlderReleasesUpgradeCanStillRollBack() {
-    var upgrading = cluster(8);
-    upgrading.getUpgradeBuilder().setState(UpgradeState.UPGRADE_STATE_ROLLING);
-    lead(upgrading, LONG);
+    lead(upgrading("m"), LONG);
 
     assertThat(failure.orTimeout(15, TimeUnit.SECONDS).join())
-        .isInstanceOf(OlderReleaseException.class);
+        .isInstanceOf(OlderReleaseException.class)
+        .hasMessageContaining("upgrade to 0.9.0 first");
     assertThat(store.state().cluster().getFeatureLevel()).isEqualTo(8);
+  }
+
+  @Test
+  void anAbandonedUpgradeOfAnotherNodeDoesNotPreventTheMigration() {
+    lead(upgrading("w"), LONG);
+
+    migration.heard("w", FeatureLevels.PROGRAM);
+
+    await("the routines", () -> !events.isEmpty());
   }
 
   @Test
@@ -95,7 +108,7 @@ class MigrationRoutineTest {
   void thePreviousReleasesStateIsServedAtOnceAndCompletedWhenItsLevelHasRisen() {
     var old = cluster(13).setFormerLevelWasFirst(true);
     old.getFormerDefaultsUntilBuilder().setSeconds(1);
-    lead(old, LONG);
+    lead(old, 13, LONG);
     assertThat(events).containsExactly("begin at 13");
 
     var raised = store.state().cluster().toBuilder().setFeatureLevel(FeatureLevels.PROGRAM);
@@ -108,9 +121,24 @@ class MigrationRoutineTest {
     return Fixtures.cluster("c").toBuilder().setFeatureLevel(level);
   }
 
+  private static Cluster.Builder upgrading(String node) {
+    var cluster = cluster(8);
+    cluster
+        .getUpgradeBuilder()
+        .setState(UpgradeState.UPGRADE_STATE_ROLLING)
+        .addStepsBuilder()
+        .setNodeId(node)
+        .setState(UpgradeStepState.UPGRADE_STEP_STATE_INSTALLING);
+    return cluster;
+  }
+
   private void lead(Cluster.Builder cluster, Duration nodesWait) {
+    lead(cluster, 8, nodesWait);
+  }
+
+  private void lead(Cluster.Builder cluster, int workerLevel, Duration nodesWait) {
     var worker = Fixtures.node("w").toBuilder();
-    worker.getDescriptionBuilder().setFeatureLevel(8);
+    worker.getDescriptionBuilder().setFeatureLevel(workerLevel);
     store.commit(
         Fixtures.set(
             ChangeSets.create(cluster.build()),

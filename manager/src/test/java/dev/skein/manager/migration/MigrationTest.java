@@ -2,16 +2,14 @@ package dev.skein.manager.migration;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.common.time.Times;
 import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.NodeCode;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.TaskCode;
+import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateCode;
-import dev.skein.proto.v1.VolumeBackupConfig;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Fixtures;
 import dev.skein.state.InMemoryStore;
@@ -62,26 +60,19 @@ class MigrationTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"6, FREEZE, 0, 300", "6, STOP, 0, 21600", "6, STOP, 7, 7", "7, STOP, 0, 0"})
-  void anOldBackupGetsItsLongPauseLimitAsASetting(
-      int level, String consistency, int givenSeconds, int seconds) {
+  @CsvSource({"1, true", "6, true", "7, false"})
+  void anOldServiceKeepsItsLongPauseLimitAndItsSpec(int level, boolean isLong) {
     foundAt(level);
-    var backup =
-        VolumeBackupConfig.newBuilder()
-            .setConsistency(BackupConsistency.valueOf("BACKUP_CONSISTENCY_" + consistency));
-    if (givenSeconds > 0) {
-      backup.setPauseLimit(Times.proto(Duration.ofSeconds(givenSeconds)));
-    }
-    var db = Fixtures.service("db", "db").toBuilder();
-    db.getSpecBuilder().setVolumeBackup(backup);
-    commit(ChangeSets.create(db.build()), ChangeSets.create(Fixtures.service("web", "web")));
+    var db = Fixtures.service("db", "db");
+    commit(ChangeSets.create(db));
 
     migrate(FeatureLevels.PROGRAM);
 
-    assertThat(service("db").getSpec().getVolumeBackup().getPauseLimit().getSeconds())
-        .isEqualTo(seconds);
+    var cluster = store.state().cluster();
+    assertThat(cluster.hasFormerDefaultsUntil()).isFalse();
+    assertThat(OldDefaults.hasLongPauseLimit(cluster, service("db"))).isEqualTo(isLong);
+    assertThat(service("db").getSpec()).isEqualTo(db.getSpec());
     assertThat(service("db").getSpecVersion()).isEqualTo(db.getSpecVersion());
-    assertThat(service("web").getSpec().hasVolumeBackup()).isFalse();
   }
 
   @Test
@@ -94,7 +85,10 @@ class MigrationTest {
     var killed = Fixtures.task("killed", "web", 1).toBuilder();
     killed.getStatusBuilder().setErr("task: non-zero exit (137), out of memory");
     var other = Fixtures.task("other", "web", 2).toBuilder();
-    other.getStatusBuilder().setErr("task: non-zero exit (1)");
+    other
+        .getStatusBuilder()
+        .setState(TaskState.TASK_STATE_FAILED)
+        .setErr(killed.getStatus().getErr());
     commit(
         ChangeSets.create(node.build()),
         ChangeSets.create(web.build()),
@@ -111,7 +105,7 @@ class MigrationTest {
         .isEqualTo(UpdateCode.UPDATE_CODE_AUTOMATIC_ROLLBACK);
     assertThat(state.task("killed").getStatus().getErrCode())
         .isEqualTo(TaskCode.TASK_CODE_MEMORY_KILL);
-    assertThat(state.task("other")).isEqualTo(untouched);
+    assertThat(state.task("other")).as("a task that has ended").isEqualTo(untouched);
   }
 
   @ParameterizedTest

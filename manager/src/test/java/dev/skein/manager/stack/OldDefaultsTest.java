@@ -9,8 +9,6 @@ import dev.skein.manager.service.admission.ServiceAdmission;
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.proto.v1.FieldChange;
-import dev.skein.proto.v1.MountType;
-import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.StackSummary;
 import dev.skein.proto.v1.UpdateServiceRequest;
@@ -63,25 +61,19 @@ class OldDefaultsTest extends StackWorld {
     assertThat(preview()).containsExactly("TaskTemplate.RestartPolicy.Condition: any -> none");
   }
 
-  @ParameterizedTest
-  @CsvSource({"PT5M, 5m0s", "PT6H, 6h0m0s"})
-  void aPreviewShowsThatABackupLosesItsLongPauseLimit(Duration limit, String shown)
-      throws Rejection {
-    var repository = Repository.newBuilder().setId("nas");
-    repository.getSpecBuilder().setName("nas");
-    world.change(ChangeSets.create(Kinds.REPOSITORY, repository.build()));
-    spec("db").getTaskTemplateBuilder().setRuntime("container");
-    var mount = container("db").setImage("postgres").addMountsBuilder();
-    mount.setType(MountType.MOUNT_TYPE_VOLUME).setSource("shop_data").setTarget("/data");
-    spec("db").getVolumeBackupBuilder().setRepository("nas");
+  @Test
+  void aDeploymentKeepsWhatTheMigrationHasRecorded() throws Rejection {
+    entry("db");
     deployed();
-    var stored = service("db").toBuilder();
-    stored.getSpecBuilder().getVolumeBackupBuilder().setPauseLimit(Times.proto(limit));
+    var stored = service("db").toBuilder().setFromFirstRelease(true).setLongBackupPause(true);
     world.change(ChangeSets.update(stored.build()));
 
-    assertThat(preview()).containsExactly("VolumeBackup.PauseLimit: " + shown + " -> ");
+    spec("db").putLabels("tier", "data");
     deployed();
-    assertThat(service("db").getSpec().getVolumeBackup().hasPauseLimit()).isFalse();
+
+    assertThat(service("db").getSpec().getLabelsMap()).containsKey("tier");
+    assertThat(service("db").getFromFirstRelease()).isTrue();
+    assertThat(service("db").getLongBackupPause()).isTrue();
   }
 
   private List<String> preview() throws Rejection {

@@ -440,7 +440,7 @@ public final class SwarmMember implements AutoCloseable {
 
     @Override
     public void leaderIsTooOld() {
-      owner.failed(new OlderReleaseException("the leader"));
+      owner.failed(OlderReleaseException.of("the leader"));
     }
 
     @Override

@@ -71,7 +71,10 @@ public final class ReleasedSentences {
   /// Returns the status's code, or that of its error's words. Release 0.9.0 leaves the code out of
   /// a node's journal, and so of what the node reports after a restart.
   public static TaskCode codeOf(TaskStatus status) {
-    return status.getErrCodeValue() == 0 ? ofTask(status.getErr()) : status.getErrCode();
+    return switch (status.getErrCode()) {
+      case TASK_CODE_UNSPECIFIED, UNRECOGNIZED -> ofTask(status.getErr());
+      default -> status.getErrCode();
+    };
   }
 
   static TaskCode ofTask(String err) {

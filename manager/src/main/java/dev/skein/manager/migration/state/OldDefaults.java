@@ -26,9 +26,9 @@ public final class OldDefaults {
         || (cluster != null && cluster.getFormerLevelWasFirst() && isOld(cluster, service));
   }
 
-  /// Whether the service's backups have the long pause limit, although its spec doesn't say so yet.
+  /// See `Service.long_backup_pause`.
   public static boolean hasLongPauseLimit(@Nullable Cluster cluster, Service service) {
-    return cluster != null && service.getSpec().hasVolumeBackup() && isOld(cluster, service);
+    return service.getLongBackupPause() || (cluster != null && isOld(cluster, service));
   }
 
   /// Returns the settings with the long pause limit, unless they name a limit.

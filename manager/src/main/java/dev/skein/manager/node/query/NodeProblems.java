@@ -64,7 +64,7 @@ public final class NodeProblems {
     var cause = "Node %s is down%s.".formatted(name, why.isEmpty() ? "" : ": " + why);
     var argument = NodeNames.inCommands(seen.state(), node);
     var isTooOld =
-        description.hasPlatform() && FeatureLevels.level(node) < FeatureLevels.OLDEST_PEER;
+        description.hasPlatform() && FeatureLevels.refusalOfNode(FeatureLevels.level(node)) != null;
     var repair =
         "%s If it is gone for good, run %s\"skein node rm %s\"."
             .formatted(

@@ -105,7 +105,7 @@ public final class ServiceExplanation {
     if (answer.getAsDesired() && !impairments.isEmpty()) {
       answer.setSentences(
           0, answer.getSentences(0).replaceFirst(" is as desired", " has a problem"));
-      // Older clients end their wait by this field, so a past crash must not clear it.
+      // Scripts end their wait by this field, so a past crash must not clear it.
       answer.setAsDesired(impairments.stream().noneMatch(ServiceExplanation::failsVisitors));
     }
     return answer.addAllProblems(own).build();

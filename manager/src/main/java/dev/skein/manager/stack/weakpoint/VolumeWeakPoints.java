@@ -141,7 +141,6 @@ final class VolumeWeakPoints {
         new StringBuilder(
             "The standby gets a copy every %s. A failover loses the writes since the last copy, even acknowledged ones."
                 .formatted(format(StandbySettings.withDefaults(standby).getEvery())));
-    // Older clients print only the advice, so this warning stays there.
     var hasReplicas = Defaults.replicas(service.spec) > 1;
     if (hasReplicas) {
       advice.append(" Replicas that replicate their data themselves must not get a standby.");

@@ -37,7 +37,7 @@ public final class VolumeBackupRules {
           + " consistency freeze or command";
 
   private static final int KEEP_MAX = 10_000;
-  private static final int PAUSE_SECONDS_MAX = 6 * 60 * 60;
+  private static final int PAUSE_SECONDS_MAX = 600;
 
   /// The setting's size limit. The state holds a copy of its command for each replica's latest
   /// backups.
@@ -98,7 +98,7 @@ public final class VolumeBackupRules {
       throw invalid("%s", NO_STOP_WITH_INCLUDE);
     }
     if (config.hasPauseLimit()) {
-      checkPauseLimit("backup", config.getPauseLimit(), PAUSE_SECONDS_MAX);
+      checkPauseLimit("backup", config.getPauseLimit());
     }
     if (IntStream.of(
             config.getKeepLast(),
@@ -120,9 +120,10 @@ public final class VolumeBackupRules {
   }
 
   /// Checks the pause limit of a job, whose kind the message names.
-  public static void checkPauseLimit(String job, Duration pause, int secondsMax) throws Rejection {
-    if (pause.getSeconds() < 1 || pause.getSeconds() > secondsMax || pause.getNanos() != 0) {
-      throw invalid("the %s's pause limit must be whole seconds from 1s to %ds", job, secondsMax);
+  public static void checkPauseLimit(String job, Duration pause) throws Rejection {
+    if (pause.getSeconds() < 1 || pause.getSeconds() > PAUSE_SECONDS_MAX || pause.getNanos() != 0) {
+      throw invalid(
+          "the %s's pause limit must be whole seconds from 1s to %ds", job, PAUSE_SECONDS_MAX);
     }
   }
 

@@ -35,7 +35,6 @@ import java.util.List;
 /// Finds the volumes and the checkpoints that a user names by a volume, a replica or a service, in
 /// the nodes' inventories. Pure.
 final class CheckpointRequests {
-  private static final int PAUSE_SECONDS_MAX = 600;
   private static final int ID_CHARS_MIN = 4;
 
   private CheckpointRequests() {}
@@ -81,8 +80,7 @@ final class CheckpointRequests {
       for (var group : groups(state)) {
         var job = rules.take(ids.next(), group, request.getCheckpoint(), keep).toBuilder();
         if (request.hasPauseLimit()) {
-          VolumeBackupRules.checkPauseLimit(
-              "checkpoint", request.getPauseLimit(), PAUSE_SECONDS_MAX);
+          VolumeBackupRules.checkPauseLimit("checkpoint", request.getPauseLimit());
           job.getBackupBuilder().setPauseLimit(request.getPauseLimit());
         }
         changes.add(ChangeSets.create(Kinds.VOLUME_JOB, job.build()));

@@ -107,15 +107,6 @@ class VolumeBackupRulesTest {
   }
 
   @Test
-  void aPauseMayLastSixHours() throws Rejection {
-    var spec = backedUp("db");
-    spec.getVolumeBackupBuilder().setPauseLimit(Times.proto(Duration.ofHours(6).plusSeconds(1)));
-    assertThatThrownBy(() -> create(spec)).hasMessageContaining("from 1s to 21600s");
-    spec.getVolumeBackupBuilder().setPauseLimit(Times.proto(Duration.ofHours(6)));
-    create(spec);
-  }
-
-  @Test
   void theOnlyRepositoryIsTheDefaultAndStaysSo() throws Rejection {
     create(backedUp("db"));
     create(repository("second", "/other"));

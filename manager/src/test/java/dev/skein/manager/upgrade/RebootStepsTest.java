@@ -408,12 +408,11 @@ class RebootStepsTest {
 
   @Test
   void nothingBeginsIfANodeCannotReboot() {
-    workers("down", "old", "dev", "off");
+    workers("down", "dev", "off");
     world.nodeState("down", NODE_STATE_DOWN).drain("off").nodeState("off", NODE_STATE_DOWN);
-    describe("old", NodeDescription.Builder::clearBoot);
     describe("dev", it -> it.getBootBuilder().setRefusal("never"));
     assertThatThrownBy(this::start)
-        .hasMessageContainingAll("down: it is not ready", "old: it or a manager", "dev: never")
+        .hasMessageContainingAll("down: it is not ready", "dev: never")
         .hasMessageNotContaining("off:");
   }
 

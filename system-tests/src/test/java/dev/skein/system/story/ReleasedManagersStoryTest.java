@@ -4,6 +4,7 @@ import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonObject;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.system.client.Tasks;
 import dev.skein.system.released.Answers;
 import dev.skein.system.released.RecordedAddresses;
@@ -74,6 +75,10 @@ final class ReleasedManagersStoryTest {
       requireObjects(recording, manager);
     }
     awaitNewTasks(recording, lagging);
+    var level = words("info --format {{.Swarm.Cluster.FeatureLevel}}");
+    Await.soon(
+        "the level has risen",
+        () -> lagging.cli().ok(level).strip().equals(String.valueOf(FeatureLevels.PROGRAM)));
     lagging.cli().ok(words("service create -d --name today --replicas 0 --process -- true"));
     awaitSameState();
 

@@ -125,9 +125,6 @@ public record ChangeReboot(RebootRequest request, String id, Instant now)
     if (!NodeStates.isReady(node)) {
       return Optional.of("it is not ready");
     }
-    if (!node.getDescription().hasBoot()) {
-      return Optional.of("it or a manager runs an older release; see 'skein swarm upgrade'");
-    }
     return Optional.of(node.getDescription().getBoot().getRefusal()).filter(it -> !it.isEmpty());
   }
 

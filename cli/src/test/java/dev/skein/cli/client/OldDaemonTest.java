@@ -95,6 +95,7 @@ class OldDaemonTest {
 
   @ParameterizedTest
   @MethodSource("accepted")
+  @SuppressWarnings("try") // A closed client connects again.
   void onlyAChangeThatBeginsAConnectionCostsAnotherRequest(String header) throws IOException {
     try (var daemon = daemon(200, header);
         var client = client()) {

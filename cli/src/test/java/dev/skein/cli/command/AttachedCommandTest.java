@@ -14,7 +14,6 @@ import org.junit.jupiter.api.Test;
 /// Commands that wait for a service.
 class AttachedCommandTest {
   private static final String CONVERGENCE = "GET /skein/v1/services/s1/convergence";
-  private static final String EXPLAIN = "GET /skein/v1/services/s1/explain";
   private static final String SERVICE =
       """
       {"ID":"s1","Version":{"Index":42},"Spec":{"Name":"web","Mode":{"Replicated":{"Replicas":2}},

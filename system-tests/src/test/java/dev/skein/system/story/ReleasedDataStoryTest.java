@@ -76,6 +76,11 @@ final class ReleasedDataStoryTest {
   private static final Pattern PULLED =
       Pattern.compile("image/[\\w:]+\\.(Created|Size|VirtualSize)");
 
+  /// The migration records the old defaults on each service of these releases.
+  private static final List<String> WITH_OLD_DEFAULTS = List.of("f688669", "c23cf14b", "d2821465");
+
+  private static final Pattern REWRITTEN = Pattern.compile("service/\\w+\\.(Version|UpdatedAt)");
+
   private final List<TestNode> started = new ArrayList<>();
 
   /// A later test has a node with the same id, and so with the same cgroups and files of runc.
@@ -234,6 +239,9 @@ final class ReleasedDataStoryTest {
   private static void requireObjects(Release release, TestNode manager, List<String> recorded)
       throws Exception {
     var kept = Release.withStandby().contains(release) ? without(PULLED, recorded) : recorded;
+    if (WITH_OLD_DEFAULTS.contains(release.toString())) {
+      kept = without(REWRITTEN, kept);
+    }
     try (var client = manager.client()) {
       release.requireKept("the objects", without(VOLATILE, kept), new Answers(client).objects());
     }

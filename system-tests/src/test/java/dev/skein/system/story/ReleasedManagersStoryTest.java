@@ -78,7 +78,7 @@ final class ReleasedManagersStoryTest {
     var level = words("info --format {{.Swarm.Cluster.FeatureLevel}}");
     Await.soon(
         "the level has risen",
-        () -> lagging.cli().ok(level).strip().equals(String.valueOf(FeatureLevels.PROGRAM)));
+        () -> assertThat(lagging.cli().ok(level).strip()).asInt().isEqualTo(FeatureLevels.PROGRAM));
     lagging.cli().ok(words("service create -d --name today --replicas 0 --process -- true"));
     awaitSameState();
 

@@ -133,7 +133,7 @@ final class StackDeployCommands {
         var answer = send(client, images.asTheyWouldBe().setDryRun(true));
         code = ChangePrinter.preview(context, arguments, stack, answer, binds.changed());
       } else {
-        var begun = begin(client, request, images, binds);
+        var begun = begin(client, images, binds);
         code = follow(context, arguments, client, request, begun, problems);
       }
       tags.warnings().forEach(context::warn);
@@ -142,10 +142,7 @@ final class StackDeployCommands {
   }
 
   private static DeployStackResponse begin(
-      EngineClient client,
-      DeployStackRequest request,
-      DeploymentImagePinner images,
-      BindConflictCheck binds)
+      EngineClient client, DeploymentImagePinner images, BindConflictCheck binds)
       throws IOException {
     if (images.needPublishing()) {
       // A build takes long, and moves a tag: first let the leader find the request's errors.

@@ -93,6 +93,8 @@ async function edits(tab: Watcher, role: Role): Promise<string[]> {
 
   const secret = await review(page, "Change a secret", () => field(page, "New value").fill(`s3cret-ü-${role}`));
   assert.match(secret, /Update secret own-edit_key.*Update service own-edit_web/s);
+  assert.match(secret, /Deploy a file keeps the new value/);
+  assert.doesNotMatch(secret, /next deployment/);
   await confirm(page, "Change a secret");
   assert.doesNotMatch(secret + (await page.content()), /s3cret/);
   process.env.KEY = `s3cret-ü-${role}`;
@@ -172,7 +174,7 @@ export async function editsAsEachRole(admin: Watcher): Promise<void> {
     await rm(folder, { recursive: true });
   }
   await refusesAnOutdatedDifference(admin);
-  await go(admin, `/stacks/${STACK}`, "The next deployment undoes each change");
+  await go(admin, `/stacks/${STACK}`, "The next deployment can undo changes");
   await admin.page.getByRole("link", { name: "See the changes" }).click();
   await shows(admin.page, "by dora");
   await asksBeforeAGuardEnds(admin);

@@ -14,6 +14,14 @@ import { logsACommandIn } from "./login";
 import { deploysAPastedFile, restoresABackup, stopsStartsAndRunsAJob } from "./paste";
 import { signsInAtTheProvider } from "./signOn";
 import { button, go, openIn, visit } from "./tabs";
+import {
+  acceptsThePreviewedLoss,
+  backsUpOneOfTwoReplicas,
+  marksTheFailedFile,
+  refusesOutdatedDialogs,
+  removesAStackWithItsData,
+  rollsBackOnceFromTwoTabs,
+} from "./undo";
 
 const MARKUP = "<img class=markup src=x onerror=alert(1)>";
 const WEB = "/services/shop_web";
@@ -119,6 +127,16 @@ async function readsAndSearchesTheLog(tab: Watcher): Promise<void> {
   const [file] = await Promise.all([page.waitForEvent("download"), button(page, "Download").click()]);
   assert.match(await readFile(await file.path(), "utf8"), /^\S+Z shop_web\.2\S* a late needle\n$/);
   await tab.check();
+
+  await page.getByLabel("Tabs").getByRole("link", { name: "Logs" }).click();
+  await log.getByText("ready").first().waitFor();
+  assert.equal(await page.getByLabel("Pattern").inputValue(), "");
+  await page.getByLabel("Pattern").fill("needle");
+  await button(page, "Search").click();
+  await log.locator("mark").waitFor();
+  await page.getByLabel("Tabs").getByRole("link", { name: "Logs" }).click();
+  await log.getByText("ready").first().waitFor();
+  assert.equal(await page.getByLabel("Pattern").inputValue(), "");
 }
 
 async function usesTheTerminal(tab: Watcher): Promise<void> {
@@ -131,6 +149,54 @@ async function usesTheTerminal(tab: Watcher): Promise<void> {
   await tab.check();
   await page.keyboard.type("exit 3\n");
   await shows(page, "exited with code 3");
+}
+
+async function typesIntoTheSelectedReplica(tab: Watcher): Promise<void> {
+  const { page } = tab;
+  await skein("exec", "shop_web.2", "sh", "-c", "echo the second replica >/which");
+  await go(tab, WEB, "Recent events");
+  await go(tab, `${WEB}?tab=terminal`, "Choose a task");
+  await button(page, "Open").click();
+  await shows(page, "/ #");
+  await page.getByLabel("Task").selectOption("shop_web.2");
+  await page.locator(".terminal-frame").waitFor({ state: "detached" });
+  await button(page, "Open").click();
+  await shows(page, "/ #");
+  await page.keyboard.type("cat /which\n");
+  await shows(page, "the second replica");
+}
+
+async function fitsAPhone(tab: Watcher): Promise<void> {
+  const { page } = tab;
+  const desktop = page.viewportSize();
+  assert(desktop);
+  await skein("user", "create", "--role", "deployer", "--stack", "a-stack-with-a-long-name", "pat");
+  await skein("token", "create", "--description", "deployments from the main branch", "pat");
+  await page.setViewportSize({ width: 390, height: 800 });
+  const screens = {
+    "/volumes": "shop_web.1",
+    "/volumes?tab=jobs": "Backup",
+    "/users": "a-stack-with-a-long-name",
+    "/users?tab=tokens": "deployments from the main branch",
+  };
+  for (const [place, text] of Object.entries(screens)) {
+    await visit(tab, place, text);
+    const hidden = await page.locator(".table").evaluate((table) => table.scrollWidth - table.clientWidth);
+    assert.equal(hidden, 0, `a part of the table of ${place} is cut off`);
+  }
+  await page.setViewportSize(desktop);
+}
+
+async function namesMissingAuditRecords(tab: Watcher): Promise<void> {
+  const notice = tab.page.getByRole("alert").filter({ hasText: "records of worker w1 are missing" });
+  await skein("dev", "kill", "w1");
+  try {
+    await go(tab, "/audit", "Audit log");
+    await notice.waitFor();
+  } finally {
+    await skein("dev", "start", "w1");
+  }
+  await notice.waitFor({ state: "detached" });
 }
 
 async function showsMarkupAsText(tab: Watcher): Promise<void> {
@@ -338,6 +404,7 @@ try {
     watchesARollout,
     readsAndSearchesTheLog,
     usesTheTerminal,
+    typesIntoTheSelectedReplica,
     showsMarkupAsText,
     readsACauseOnce,
     readsTheWeakPoints,
@@ -351,10 +418,18 @@ try {
     deploysAPastedFile,
     stopsStartsAndRunsAJob,
     restoresABackup,
+    rollsBackOnceFromTwoTabs,
+    marksTheFailedFile,
+    refusesOutdatedDialogs,
+    acceptsThePreviewedLoss,
+    backsUpOneOfTwoReplicas,
+    fitsAPhone,
+    removesAStackWithItsData,
     refusesAViewer,
     function signsOn() {
       return signsInAtTheProvider(tab, host);
     },
+    namesMissingAuditRecords,
     outlivesTheLeader,
     outlivesTheQuorum,
   ];

@@ -38,11 +38,11 @@ export function Audit(): VNode {
         <Choices name="tail" label="Number of records" choices={TAILS} />
       </div>
       <Loaded live={live}>
-        {({ Records = [], Warnings: warnings = [] }) => {
+        {({ Records = [], Warnings: warnings = [], Notes = [] }) => {
           const rows = Records.filter(matches).reverse();
           return (
             <>
-              <Warnings texts={warnings} />
+              <Warnings texts={[...warnings, ...Notes]} />
               <div class="card">
                 {rows.length === 0 ? (
                   <Empty>No matching records. Load more records, or change the search.</Empty>

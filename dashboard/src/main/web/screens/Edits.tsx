@@ -72,7 +72,7 @@ function WithTask({ id, title, form }: { id: string; title: string; form(task: T
   );
 }
 
-/** The leader's dry run, and what becomes of the change in a stack. The children say how to keep it. */
+/** The leader's dry run. In a stack, the children say what a deployment does to the change. */
 function Difference(props: { answer: Answer; stack: string; children: ComponentChildren }): VNode {
   const { Changes = [], Revision } = props.answer;
   return (
@@ -81,11 +81,7 @@ function Difference(props: { answer: Answer; stack: string; children: ComponentC
       <Warnings texts={props.answer.Warnings ?? []} />
       {props.stack && Changes.length > 0 && (
         <>
-          <p>
-            {Revision ? `This becomes revision ${Revision} of ${props.stack}. ` : ""}
-            <strong>The next deployment of {props.stack} undoes this change</strong>, unless you also make it in the
-            Compose file.
-          </p>
+          {Revision ? <p>{`This becomes revision ${Revision} of ${props.stack}.`}</p> : null}
           {props.children}
         </>
       )}
@@ -112,9 +108,16 @@ function ServiceEdit({ title, service: { ID, Name, Stack }, edit, routes, childr
       command={flagsOf(edit).length > 0 ? command("service", "update", ...flagsOf(edit), Name) : undefined}
       preview={() => ask({ DryRun: true })}
       isEmpty={isEmpty}
+      losses={({ Losses }) => Losses}
       show={(answer) => (
         // Docker's client knows no routes, and its deployments keep them.
         <Difference answer={answer} stack={routes && !answer.Revision ? "" : Stack}>
+          <p>
+            <strong>
+              The next deployment of {Stack} {routes ? "can undo" : "undoes"} this change
+            </strong>
+            , unless you also make it in the Compose file.
+          </p>
           {lines ? (
             <div class="same lines">
               <span>
@@ -296,11 +299,16 @@ export function SecretEdit({ name, children }: { name: string; children?: Compon
       command={command("secret", "update", name, "FILE")}
       preview={preview}
       isEmpty={(answer) => isEmpty(answer)}
+      losses={({ Losses }) => Losses}
       show={(answer) => (
         <Difference answer={answer} stack={answer.stack}>
           <p>
-            Save the new value in the file or environment variable that{" "}
-            <code>secrets.{nameInFile(answer.stack, name)}</code> refers to.
+            <strong>A deployment that supplies the old value undoes this change.</strong> Save the new value in the file
+            or environment variable that <code>secrets.{nameInFile(answer.stack, name)}</code> refers to.
+          </p>
+          <p>
+            If that variable shows a SKEIN_HIDDEN placeholder, <em>Deploy a file</em> keeps the new value as long as you
+            leave the placeholder.
           </p>
         </Difference>
       )}

@@ -1,6 +1,6 @@
 // The search that the nodes run on their logs, and the download of its result.
 import type { VNode } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Stream, stream } from "../api/calls";
 import { replaceQuery, useParam } from "../router";
 import { bytes, clock, count, date, sentence } from "../text/format";
@@ -29,6 +29,9 @@ const localTime = (seconds: string): string =>
   seconds && `${date(1000 * Number(seconds))}T${clock(1000 * Number(seconds))}`;
 
 export function SearchForm({ selection: { grep, since, until } }: { selection: Selection }): VNode {
+  const form = useRef<HTMLFormElement>(null);
+  // The fields follow the URL, which a tab or the browser's Back button can change too.
+  useLayoutEffect(() => form.current?.reset(), [grep, since, until]);
   const submit = (event: Event): void => {
     event.preventDefault();
     const fields = new FormData(event.currentTarget as HTMLFormElement);
@@ -36,7 +39,7 @@ export function SearchForm({ selection: { grep, since, until } }: { selection: S
     replaceQuery({ search: String(fields.get("search")), since: seconds("since"), until: seconds("until") });
   };
   return (
-    <form key={`${since} ${until}`} class="tools log-search" onSubmit={submit}>
+    <form ref={form} class="tools log-search" onSubmit={submit}>
       <label class="field">
         Pattern
         <input

@@ -20,12 +20,12 @@ export function Migrate({ task }: { task: Schema["TaskRow"] }): VNode {
   const [plan, setPlan] = useState<Live<Schema["VolumeJobList"]>>({});
   const To = chosen === BEST ? "" : chosen;
   const Cold = fallback !== FALLBACKS[0];
-  const migrate = (DryRun: boolean) =>
-    call("post", "/skein/v1/tasks/{id}/migrate", { id: task.ID }, { To, Cold, DryRun });
+  const migrate = (target: string, DryRun: boolean) =>
+    call("post", "/skein/v1/tasks/{id}/migrate", { id: task.ID }, { To: target, Cold, DryRun });
   useEffect(() => {
     let isCurrent = true;
     setPlan({});
-    migrate(true).then(
+    migrate(To, true).then(
       (data) => isCurrent && setPlan({ data }),
       (failure: Failure) => isCurrent && setPlan({ failure }),
     );
@@ -34,7 +34,9 @@ export function Migrate({ task }: { task: Schema["TaskRow"] }): VNode {
     };
   }, [To, Cold]);
   const run = async (): Promise<{ show?: VNode }> => {
-    const id = (await migrate(false)).Jobs?.[0]?.Job?.ID;
+    // The VM goes where the preview said, even if another node has become the best one since.
+    const previewed = (plan.data?.Jobs?.[0] ?? plan.data?.Replacement)?.Target;
+    const id = (await migrate(To || (previewed ?? ""), false)).Jobs?.[0]?.Job?.ID;
     return { show: id ? <Following id={id} /> : undefined };
   };
   return (

@@ -20,7 +20,7 @@ export function NodeScreen({ name }: { name: string }): VNode {
       parent="nodes"
       status={node && <Status condition={node.Condition} text={node.State} />}
       about={node && [capital(node.Role), node.Address, ...(size ?? [])].filter(Boolean).join(" · ")}
-      actions={node && isAdmin && <NodeActions node={node} />}
+      actions={node && isAdmin && <NodeActions node={node} version={live.data?.SpecIndex || undefined} />}
     >
       <Loaded live={live}>
         {(view) =>

@@ -5,17 +5,17 @@ import { useWatch } from "../api/hooks";
 import type { Schema } from "../api/types";
 import { href } from "../router";
 import { command, count } from "../text/format";
-import { Action, Field, Form, Warnings } from "../ui/Action";
+import { Action, AsOpened, Field, Form, Warnings } from "../ui/Action";
 import { Loaded } from "../ui/Page";
 import { Status } from "../ui/Status";
 import { Named, Table } from "../ui/Table";
 
 type Node = Schema["NodeRow"];
 
-const change = (node: Node, body: Partial<Schema["NodeChange"]>) =>
-  call("post", "/skein/v1/nodes/{id}/change", { id: node.ID }, body);
+const change = (node: Node, body: Partial<Schema["NodeChange"]>, version?: number) =>
+  call("post", "/skein/v1/nodes/{id}/change", { id: node.ID, version }, body);
 
-export function NodeActions({ node }: { node: Node }): VNode {
+export function NodeActions({ node, version }: { node: Node; version?: number }): VNode {
   const { ID: id, Name, Role, State, Availability } = node;
   return (
     <>
@@ -32,7 +32,7 @@ export function NodeActions({ node }: { node: Node }): VNode {
         </Form>
       </Action>
       <Action label="Drain" isOffered={Availability !== "drain"}>
-        <Drain node={node} />
+        <AsOpened data={version}>{(shown) => <Drain node={node} version={shown} />}</AsOpened>
       </Action>
       <Action label="Promote" isOffered={Role === "worker"}>
         <Form
@@ -83,7 +83,7 @@ export function NodeActions({ node }: { node: Node }): VNode {
   );
 }
 
-function Drain({ node }: { node: Node }): VNode {
+function Drain({ node, version }: { node: Node; version?: number }): VNode {
   const [volumes, setVolumes] = useState("Stay on the node");
   const moveVolumes = volumes !== "Stay on the node";
   const live = useWatch("/skein/v1/views/nodes/{id}/drain", { id: node.ID, moveVolumes }, { everySeconds: 5 });
@@ -91,7 +91,7 @@ function Drain({ node }: { node: Node }): VNode {
     <Form
       title={`Drain ${node.Name}?`}
       command={command("node", "update", "--availability", "drain", moveVolumes && "--move-volumes", node.Name)}
-      run={() => change(node, { Availability: "drain", MoveVolumes: moveVolumes })}
+      run={() => change(node, { Availability: "drain", MoveVolumes: moveVolumes }, version)}
       done={`${node.Name} is draining.`}
     >
       <Field

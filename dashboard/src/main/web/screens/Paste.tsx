@@ -6,6 +6,7 @@ import { useRights } from "../api/hooks";
 import type { Schema } from "../api/types";
 import { href } from "../router";
 import { command } from "../text/format";
+import { type FileOutcome, fileOutcome, outcomeText } from "../text/revisions";
 import { Action, Field, Warnings } from "../ui/Action";
 import { StackChanges } from "../ui/Lists";
 import { Notice } from "../ui/Page";
@@ -16,15 +17,30 @@ const BYTES_MAX = 100 * 1024;
 const ORPHANS = ["Keep them", "Remove them"];
 
 /** Without a stack, the dialog asks for its name. */
-export function Paste({ stack }: { stack?: string }): VNode {
+export function Paste({ stack, revisions = [] }: { stack?: string; revisions?: Schema["RevisionSummary"][] }): VNode {
   return (
     <Action label="Deploy a file" kind={stack ? undefined : "primary"}>
-      <Deployment stack={stack} />
+      <Deployment stack={stack} revisions={revisions} />
     </Action>
   );
 }
 
-function Deployment({ stack }: { stack?: string }): VNode {
+/** Says so if the saved file has failed or was rolled back. */
+function SavedFileNotice(props: { stack: string; saved: Schema["PastedText"]; outcome: FileOutcome }): VNode | null {
+  const { stack, saved, outcome } = props;
+  const [isReplaced, setReplaced] = useState(false);
+  useEffect(() => {
+    if (!outcome.isRolledBack) return;
+    // Pasting the restored settings after a rollback replaces the saved file, but adds no revision.
+    call("post", "/skein/v1/stacks/{name}/compose", { name: stack }, saved).then(
+      ({ Errors, Changes }) => setReplaced(!Errors?.length && !Changes?.length),
+      () => undefined,
+    );
+  }, []);
+  return isReplaced ? null : <Notice condition="degraded">{outcomeText(outcome)}</Notice>;
+}
+
+function Deployment({ stack, revisions }: { stack?: string; revisions: Schema["RevisionSummary"][] }): VNode {
   const { manages } = useRights();
   const [typed, setTyped] = useState("");
   const [File, setFile] = useState("");
@@ -32,6 +48,7 @@ function Deployment({ stack }: { stack?: string }): VNode {
   const [orphans, setOrphans] = useState(ORPHANS[0] ?? "");
   const [problems, setProblems] = useState<Schema["ComposeResult"]>({});
   const [kept, setKept] = useState<Schema["PastedText"]>({});
+  const [outcome] = useState(() => fileOutcome(revisions));
   useEffect(() => {
     if (!stack) return;
     // Without the earlier text, the user begins with empty fields.
@@ -63,6 +80,7 @@ function Deployment({ stack }: { stack?: string }): VNode {
       title={stack ? `Deploy a file to ${stack}` : "Deploy a Compose file"}
       command={command("stack", "deploy", Prune && "--prune", "-c", "compose.yaml", name)}
       preview={() => ask()}
+      losses={({ Losses }) => Losses}
       show={({ Changes = [], Warnings: warnings = [] }) => (
         <>
           <StackChanges changes={Changes} />
@@ -78,6 +96,7 @@ function Deployment({ stack }: { stack?: string }): VNode {
       done={`Started deploying ${name}.`}
       leavesFor={stack ? undefined : href(["stacks", name])}
     >
+      {stack && outcome && kept.File && <SavedFileNotice stack={stack} saved={kept} outcome={outcome} />}
       {!stack && <Field label="Stack" value={typed} onChange={setTyped} hint="The name of a new or existing stack." />}
       <Field
         label="Compose file"

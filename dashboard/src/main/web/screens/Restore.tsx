@@ -5,6 +5,7 @@ import { call, type Failure } from "../api/calls";
 import type { Live } from "../api/hooks";
 import type { Schema } from "../api/types";
 import { clock, command, date } from "../text/format";
+import { isSnapshotOf } from "../text/snapshots";
 import { Field, Form, Warnings } from "../ui/Action";
 import { Loaded } from "../ui/Page";
 import { Review } from "../ui/Review";
@@ -31,16 +32,22 @@ export function Restore({ volume }: { volume: Schema["ClusterVolume"] }): VNode 
     );
   }, []);
   const { Snapshots = [], Warnings: unread = [] } = live.data ?? {};
-  const chosen =
-    Snapshots.find((each) => labelOf(each) === label) ??
-    Snapshots.find((each) => each.Replicas?.some((replica) => Replicas.includes(replica))) ??
-    Snapshots[0];
+  const own = Snapshots.filter((each) => isSnapshotOf(volume, each));
+  const chosen = own.find((each) => labelOf(each) === label) ?? own[0];
   const title = `Restore ${Name} on ${Node}`;
   if (chosen === undefined) {
     return (
       <Form title={title}>
         <Warnings texts={unread} />
-        <Loaded live={live}>{() => <p>There is no backup of {Name}.</p>}</Loaded>
+        <Loaded live={live}>
+          {() => (
+            <p>
+              No backup of {Name} was found {Replicas.length > 0 ? `for ${Replicas.join(", ")}` : `for ${Node}`}.
+              {Snapshots.length > 0 &&
+                ` Other volumes of this name have backups, which “${command("volume", "snapshots", Name)}” lists.`}
+            </p>
+          )}
+        </Loaded>
       </Form>
     );
   }
@@ -81,7 +88,7 @@ export function Restore({ volume }: { volume: Schema["ClusterVolume"] }): VNode 
       done="Restore started. The Jobs tab shows its progress."
     >
       <Warnings texts={unread} />
-      <Field label="Backup" value={labelOf(chosen)} onChange={setLabel} options={Snapshots.map(labelOf)} />
+      <Field label="Backup" value={labelOf(chosen)} onChange={setLabel} options={own.map(labelOf)} />
     </Review>
   );
 }

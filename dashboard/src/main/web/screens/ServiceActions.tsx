@@ -4,35 +4,43 @@ import { call } from "../api/calls";
 import type { Schema } from "../api/types";
 import { href } from "../router";
 import { command, count } from "../text/format";
-import { Action, Field, Form, Warnings } from "../ui/Action";
+import { Action, AsOpened, Field, Form, Warnings } from "../ui/Action";
 import { Differences } from "../ui/Lists";
 import { StopStart } from "./StopStart";
 
 type Row = Schema["ServiceRow"];
+type View = Schema["ServiceView"];
 
-const change = (service: Row, body: Partial<Schema["ServiceChange"]>) =>
-  call("post", "/skein/v1/services/{id}/change", { id: service.ID }, body);
+/** A leader of the previous release gives no version. */
+const versionOf = (shown: View): number | undefined => shown.SpecIndex || undefined;
 
-export function ServiceActions({ view, service }: { view: Schema["ServiceView"]; service: Row }): VNode {
+const change = (service: Row, body: Partial<Schema["ServiceChange"]>, shown?: View) =>
+  call("post", "/skein/v1/services/{id}/change", { id: service.ID, version: shown && versionOf(shown) }, body);
+
+export function ServiceActions({ view, service }: { view: View; service: Row }): VNode {
   const { ID: id, Name } = service;
-  const promote = async () => {
-    const { Version } = await call("get", "/services/{id}", { id });
-    return call("post", "/skein/v1/services/{id}/promote", { id, version: Version?.Index });
+  const promote = async (shown: View) => {
+    const version = versionOf(shown) ?? (await call("get", "/services/{id}", { id })).Version?.Index;
+    return call("post", "/skein/v1/services/{id}/promote", { id, version });
   };
   return (
     <>
       <Action label="Promote" kind="primary" isOffered={view.CanPromote}>
-        <Form
-          title={`Promote the canary of ${Name}?`}
-          command={command("service", "promote", Name)}
-          run={promote}
-          done={`Resumed the update of ${Name}.`}
-        >
-          <p>The update continues with the remaining tasks.</p>
-        </Form>
+        <AsOpened data={view}>
+          {(shown) => (
+            <Form
+              title={`Promote the canary of ${Name}?`}
+              command={command("service", "promote", Name)}
+              run={() => promote(shown)}
+              done={`Resumed the update of ${Name}.`}
+            >
+              <p>The update continues with the remaining tasks.</p>
+            </Form>
+          )}
+        </AsOpened>
       </Action>
       <Action label="Scale" isOffered={view.Replicas !== undefined}>
-        <Scale service={service} replicas={view.Replicas ?? 0} />
+        <AsOpened data={view}>{(shown) => <Scale service={service} shown={shown} />}</AsOpened>
       </Action>
       <Action label="Run now" isOffered={service.Job && !service.Stopped}>
         <Form
@@ -59,20 +67,27 @@ export function ServiceActions({ view, service }: { view: Schema["ServiceView"];
         </Form>
       </Action>
       <Action label="Change image" isOffered={view.HasImage}>
-        <Image service={service} />
+        <AsOpened data={view}>{(shown) => <Image service={service} shown={shown} />}</AsOpened>
       </Action>
       <Action label="Roll back" isOffered={view.CanRollBack}>
-        <Form
-          title={`Roll ${Name} back?`}
-          command={command("service", "rollback", Name)}
-          run={() => change(service, { RollBack: true })}
-          done={`${Name} is rolling back.`}
-        >
-          <p>The service returns to its previous settings.</p>
-          <Differences
-            changes={view.Changes.map((field) => ({ ...field, Before: field.After, After: field.Before }))}
-          />
-        </Form>
+        <AsOpened data={view}>
+          {(shown) => (
+            <Form
+              title={`Roll ${Name} back?`}
+              command={command("service", "rollback", Name)}
+              run={() => change(service, { RollBack: true }, shown)}
+              done={`${Name} is rolling back.`}
+            >
+              <p>
+                The service returns to its previous settings. It keeps its protections, such as a route's password or a
+                backup schedule, even if they are listed below.
+              </p>
+              <Differences
+                changes={shown.Changes.map((field) => ({ ...field, Before: field.After, After: field.Before }))}
+              />
+            </Form>
+          )}
+        </AsOpened>
       </Action>
       <Action label="Remove" kind="danger">
         <Form
@@ -99,13 +114,14 @@ function StackNote({ service }: { service: Row }): VNode | null {
   ) : null;
 }
 
-function Scale({ service, replicas }: { service: Row; replicas: number }): VNode {
+function Scale({ service, shown }: { service: Row; shown: View }): VNode {
+  const replicas = shown.Replicas ?? 0;
   const [wanted, setWanted] = useState(String(replicas));
   return (
     <Form
       title={`Scale ${service.Name}`}
       command={command("service", "scale", `${service.Name}=${Number(wanted)}`)}
-      run={() => change(service, { Replicas: Number(wanted) })}
+      run={() => change(service, { Replicas: Number(wanted) }, shown)}
       done={`Scaled ${service.Name} to ${count(Number(wanted), "replica")}.`}
     >
       <Field label="Replicas" type="number" value={wanted} onChange={setWanted} />
@@ -115,14 +131,16 @@ function Scale({ service, replicas }: { service: Row; replicas: number }): VNode
   );
 }
 
-function Image({ service }: { service: Row }): VNode {
+function Image({ service, shown }: { service: Row; shown: View }): VNode {
   const [typed, setTyped] = useState(service.Image);
   const image = typed.trim();
   return (
     <Form
       title={`Change the image of ${service.Name}`}
       command={command("service", "update", "--image", image, service.Name)}
-      run={() => call("post", "/skein/v1/services/{id}/edit", { id: service.ID }, { Image: image })}
+      run={() =>
+        call("post", "/skein/v1/services/{id}/edit", { id: service.ID }, { Image: image, SeenIndex: versionOf(shown) })
+      }
       done={`${service.Name} is set to ${image}.`}
     >
       <Field

@@ -1,16 +1,17 @@
 import type { VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { call, type Failure } from "../api/calls";
-import { type Live, useRights, useWatch } from "../api/hooks";
+import { useState } from "preact/hooks";
+import { call } from "../api/calls";
+import { useRights, useWatch } from "../api/hooks";
 import type { Condition, Schema } from "../api/types";
 import { here, href, useParam } from "../router";
 import { capital, command, count, sentence } from "../text/format";
 import { prose } from "../text/prose";
-import { Action, Form } from "../ui/Action";
+import { Action, Field, Form, Warnings } from "../ui/Action";
 import { Charts } from "../ui/Charts";
 import { Events, StackChanges, Stated, useUnstated } from "../ui/Lists";
 import { Card, Empty, Loaded, Notice, Page, Tabs } from "../ui/Page";
 import { WhatIsWrong } from "../ui/Problems";
+import { Review } from "../ui/Review";
 import { Age, Status } from "../ui/Status";
 import { Named, Table } from "../ui/Table";
 import { lastLinesOf } from "./LastLines";
@@ -50,13 +51,13 @@ export function Stack({ name }: { name: string }): VNode {
         row &&
         manages && (
           <>
-            <Paste stack={name} />
+            <Paste stack={name} revisions={live.data?.Revisions} />
             <StackStopStart stack={name} />
             <Action label="Roll back" isOffered={Boolean(live.data?.RollbackRevision)}>
               <Rollback stack={name} />
             </Action>
             <Action label="Remove" kind="danger">
-              <Removal stack={name} />
+              <Removal stack={name} hasRevisions={Boolean(row.Revision)} />
             </Action>
           </>
         )
@@ -93,7 +94,7 @@ export function Stack({ name }: { name: string }): VNode {
 function Edited({ stack, revisions }: { stack: string; revisions: Schema["RevisionSummary"][] }): VNode | null {
   return revisions[0]?.Edited ? (
     <Notice condition="idle">
-      This stack was edited in the dashboard. The next deployment undoes each change that is not in the Compose file.{" "}
+      This stack was edited in the dashboard. The next deployment can undo changes that are not in the Compose file.{" "}
       <a href={href(["stacks", stack], { tab: "revisions" })}>See the changes</a>
     </Notice>
   ) : null;
@@ -187,38 +188,51 @@ function Revisions(props: { stack: string; revisions: Schema["RevisionSummary"][
 }
 
 function Rollback({ stack, to }: { stack: string; to?: number }): VNode {
-  const ask = (DryRun: boolean) =>
-    call("post", "/skein/v1/stacks/{name}/rollback", { name: stack }, { Revision: to, DryRun });
-  const [preview, setPreview] = useState<Live<Schema["DeployStackResponse"]>>({});
-  useEffect(() => {
-    ask(true).then(
-      (data) => setPreview({ data }),
-      (failure: Failure) => setPreview({ failure }),
-    );
-  }, []);
+  const ask = (more: { DryRun?: boolean; SeenIndex?: number }) =>
+    call("post", "/skein/v1/stacks/{name}/rollback", { name: stack }, { Revision: to, ...more });
   return (
-    <Form
+    <Review
       title={`Roll ${stack} back${to ? ` to revision ${to}` : ""}?`}
       command={command("stack", "rollback", ...(to ? ["--to", to] : []), stack)}
-      run={() => ask(false)}
+      preview={() => ask({ DryRun: true })}
+      losses={({ Losses }) => Losses}
+      show={({ Changes = [], Warnings: warnings = [] }) => (
+        <>
+          <StackChanges changes={Changes} />
+          <Warnings texts={warnings} />
+        </>
+      )}
+      // The warnings have been read.
+      run={({ SeenIndex }) => ask({ SeenIndex }).then(() => null)}
       done={`${stack} is rolling back.`}
-    >
-      <Loaded live={preview}>{({ Changes = [] }) => <StackChanges changes={Changes} />}</Loaded>
-    </Form>
+    />
   );
 }
 
-function Removal({ stack }: { stack: string }): VNode {
+const VOLUME_CHOICES = ["Keep them", "Delete them"];
+const RECOVERY =
+  "For one day, “skein volume recover” can bring back the retained copies that are listed under Volumes.";
+
+/** Skein finds a stack's volumes in its revisions, so it can't delete those of a stack without any. */
+function Removal({ stack, hasRevisions }: { stack: string; hasRevisions: boolean }): VNode {
+  const [choice, setChoice] = useState(VOLUME_CHOICES[0] ?? "");
+  const volumes = choice === VOLUME_CHOICES[1];
   return (
     <Form
       title={`Remove ${stack}?`}
-      command={command("stack", "rm", stack)}
+      command={command("stack", "rm", volumes && "--volumes", stack)}
       confirm={stack}
-      run={() => call("delete", "/skein/v1/stacks/{name}", { name: stack })}
+      run={() => call("delete", "/skein/v1/stacks/{name}", { name: stack, volumes })}
       leavesFor={href(["stacks"])}
-      done={`Removed ${stack}.`}
+      done={volumes ? `Removing ${stack} and its volumes. ${RECOVERY}` : `Removed ${stack}.`}
     >
-      <p>This deletes the services, networks, configs, secrets and revisions of the stack. Its volumes are kept.</p>
+      <p>This deletes the services, networks, configs, secrets and revisions of the stack.</p>
+      {hasRevisions && <Field label="Volumes" value={choice} onChange={setChoice} options={VOLUME_CHOICES} />}
+      <p>
+        {volumes
+          ? `Skein deletes the volumes of the stack on all nodes, except external ones and those that other services mount. ${RECOVERY}`
+          : `The volumes are kept. A new stack named ${stack} will use their data.`}
+      </p>
     </Form>
   );
 }

@@ -22,17 +22,21 @@ const TEXTS = {
 
 export function Terminal({ service, kind }: { service: Schema["ServiceRow"]; kind: keyof typeof TEXTS }): VNode {
   const live = useWatch("/skein/v1/views/tasks", { service: service.ID, sort: "name", limit: 200 });
-  const running = live.data?.Rows.filter(({ State }) => State === "running") ?? [];
+  const running = live.data?.Rows.filter(({ State }) => State === "running").map(({ Name }) => Name) ?? [];
   const named = useParam("task");
-  const task = running.find(({ Name }) => Name === named) ?? running[0];
+  const [opened, setOpened] = useState<Run>();
+  // Selecting another task ends the session. Until then, the selection stays with it, even if its task stops.
+  const run = named === "" || named === opened?.task ? opened : undefined;
+  const task = run?.task ?? running.find((each) => each === named) ?? running[0];
   const [program, setProgram] = useState("sh");
   const words = program.trim().split(/\s+/);
-  const [run, setRun] = useState<Run>();
   const [failure, setFailure] = useState("");
   const [keyboard, setKeyboard] = useState<Keyboard>();
   const host = useRef<HTMLDivElement>(null);
   useEffect(() => {
     const element = host.current;
+    setFailure("");
+    setKeyboard(undefined);
     if (run === undefined || element === null) return;
     const stop = new AbortController();
     const attach = async (): Promise<void> => {
@@ -44,16 +48,17 @@ export function Terminal({ service, kind }: { service: Schema["ServiceRow"]; kin
       await showScreen(element, run.task, stop.signal, setKeyboard);
       throw new Error("the screen has closed. The VM may have stopped or migrated");
     };
-    setFailure("");
-    setKeyboard(undefined);
     attach().catch((error: Error) => stop.signal.aborted || setFailure(error.message));
     return () => stop.abort();
   }, [run]);
+  useEffect(() => setOpened((last) => (named === "" || named === last?.task ? last : undefined)), [named]);
   const open = (event: Event): void => {
     event.preventDefault();
-    if (task) setRun({ task: task.Name, words });
+    if (task === undefined) return;
+    replaceQuery({ task });
+    setOpened({ task, words });
   };
-  const name = task?.Name ?? service.Name;
+  const name = task ?? service.Name;
   return (
     <>
       <Loaded live={live} isPart>
@@ -62,8 +67,8 @@ export function Terminal({ service, kind }: { service: Schema["ServiceRow"]; kin
             <form class="tools" onSubmit={open}>
               <Field
                 label="Task"
-                value={task.Name}
-                options={[...new Set(running.map(({ Name }) => Name))]}
+                value={task}
+                options={[...new Set([...running, task])]}
                 onChange={(chosen) => replaceQuery({ task: chosen })}
               />
               {kind === "terminal" && <Field label="Command" value={program} onChange={setProgram} />}

@@ -9,6 +9,7 @@ import { Action, Field, Form, Warnings } from "../ui/Action";
 import { Command, Empty, Loaded, Page, Tabs } from "../ui/Page";
 import { Age, Bar, Status } from "../ui/Status";
 import { FirstRows, Named, Search } from "../ui/Table";
+import { Backup } from "./Backup";
 import { Restore } from "./Restore";
 
 type Volume = Schema["ClusterVolume"];
@@ -97,24 +98,14 @@ function Standby({ volume: { Standby: standby } }: { volume: Volume }): VNode {
 }
 
 function VolumeActions({ volume }: { volume: Volume }): VNode {
-  const { Name: name, Node, NodeID } = volume;
+  const { Name: name, Node } = volume;
   const isOffered = !volume.Retired && !volume.JobID;
   const canFailOver = volume.Standby?.CanFailOver === true;
   const subject = `${name} on ${Node}`;
   return (
     <div class="actions">
       <Action label="Back up" subject={subject} isOffered={isOffered}>
-        <Form
-          title={`Back up ${name}?`}
-          command={command("volume", "backup", "--node", Node, name)}
-          run={() => call("post", "/skein/v1/volumes/{name}/backup", { name }, { Node: NodeID })}
-          done="Backup started."
-        >
-          <p>
-            The backup uses the repository and consistency mode configured for the service. By default, Skein freezes
-            its tasks to get a consistent copy.
-          </p>
-        </Form>
+        <Backup volume={volume} />
       </Action>
       <Action label="Restore" subject={subject} kind="danger" isOffered={isOffered}>
         <Restore volume={volume} />

@@ -54,6 +54,15 @@ export function Action({ label, subject, kind, isOffered = true, children }: Act
   );
 }
 
+/**
+ * Keeps live data as it was when the dialog opened. The form then doesn't change while the user reads it, and can send
+ * the version that it shows.
+ */
+export function AsOpened<T>({ data, children }: { data: T; children(shown: T): VNode }): VNode {
+  const [shown] = useState(data);
+  return children(shown);
+}
+
 export interface FormProps {
   title: string;
   command?: string;
@@ -67,15 +76,15 @@ export interface FormProps {
   leavesFor?: string;
   /** Names the button of a step after which the dialog stays open. */
   next?: string;
-  /** The user has read the managers' answer to a dry run, with the change's losses. */
-  isReviewed?: boolean;
+  /** The losses that a preview has shown. Confirming accepts these, and no others. */
+  previewed?: Schema["Loss"][];
   /** Returns to the step before. */
   back?(): void;
   children?: ComponentChildren;
 }
 
 export function Form(props: FormProps): VNode {
-  const { title, command, run, done, confirm, leavesFor, next, isReviewed, back, children } = props;
+  const { title, command, run, done, confirm, leavesFor, next, previewed = [], back, children } = props;
   const { close, titleId, label, isDangerous } = useContext(Dialog);
   const [isBusy, setBusy] = useState(false);
   const [failure, setFailure] = useState("");
@@ -93,7 +102,7 @@ export function Form(props: FormProps): VNode {
     setBusy(true);
     setFailure("");
     try {
-      const answer = await (run && !next && !isReviewed ? accepting(losses, run) : run?.());
+      const answer = await (run && !next ? accepting(losses.length > 0 ? losses : previewed, run) : run?.());
       if (next) return;
       const warnings = (answer?.Warnings ?? []).filter((text) => !losses.some(({ Text }) => Text === text));
       if (leavesFor) {

@@ -42,7 +42,7 @@ export function Table<Row>({ columns, rows, keyOf }: TableProps<Row>): VNode {
           {rows.map((row, index) => (
             <tr key={keyOf(row, index)}>
               {shown.map((column) => (
-                <td key={column.title} class={column.style}>
+                <td key={column.title} class={column.style} data-title={column.title}>
                   {column.cell(row)}
                 </td>
               ))}

@@ -3,6 +3,7 @@ package dev.skein.api;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.google.gson.JsonParser;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.NodeAvailability;
 import java.io.IOException;
@@ -31,6 +32,34 @@ class DashboardViewEndpointsTest {
       changeNode(cluster, admin);
       query(cluster, admin);
     }
+  }
+
+  @Test
+  void aChangeForAnOutdatedVersionIsRefused() throws Exception {
+    try (var cluster = new TwoStacks(directory)) {
+      var admin = cluster.user("ada", "\"Role\": \"admin\"");
+      var first = SERVICE + shownVersion(cluster, "services/shop_web");
+      cluster.ok("POST", first, "{\"Restart\": true}");
+      var spec = cluster.service("shop").getSpec();
+      for (var change : List.of("{\"RollBack\": true}", "{\"Replicas\": 7}")) {
+        var refused = cluster.call(admin, "POST", first, change);
+        assertThat(refused.status()).as(change).isEqualTo(409);
+        assertThat(refused.body()).contains("have changed since they were shown");
+      }
+      assertThat(cluster.service("shop").getSpec()).isEqualTo(spec);
+      var second = SERVICE + shownVersion(cluster, "services/shop_web");
+      cluster.ok("POST", second, "{\"RollBack\": true}");
+
+      var node = NODE + shownVersion(cluster, "nodes/m1");
+      cluster.ok("POST", node, "{\"AddLabels\": {\"disk\": \"ssd\"}}");
+      assertThat(cluster.call(admin, "POST", node, "{\"Availability\": \"drain\"}").status())
+          .isEqualTo(409);
+    }
+  }
+
+  private static String shownVersion(TwoStacks cluster, String view) throws IOException {
+    var body = cluster.ok("GET", "/skein/v1/views/" + view, "").body();
+    return "?version=" + JsonParser.parseString(body).getAsJsonObject().get("SpecIndex");
   }
 
   private static void changeService(TwoStacks cluster, String deployer) throws IOException {

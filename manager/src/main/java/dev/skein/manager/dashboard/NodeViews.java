@@ -76,6 +76,7 @@ final class NodeViews {
     var node = ObjectLookup.node(context.state, query.getRef());
     return NodeView.newBuilder()
         .setNode(row(node))
+        .setSpecIndex(node.getSpecIndex())
         .putAllLabels(node.getSpec().getLabelsMap())
         .addAllFacts(SettingsText.of(context.scope.redacted(node)))
         .addAllProblems(problems(node))

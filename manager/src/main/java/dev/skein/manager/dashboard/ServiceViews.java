@@ -150,6 +150,7 @@ record ServiceViews(ViewContext context) {
     var view =
         ServiceView.newBuilder()
             .setService(row(standing))
+            .setSpecIndex(service.getSpecIndex())
             .setExplanation(explanation(service))
             .setCanPromote(
                 UpdateStates.isRolling(service)

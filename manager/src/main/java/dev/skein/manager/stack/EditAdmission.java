@@ -82,7 +82,7 @@ final class EditAdmission {
     return decide(mutation, Stacks.owner(Kinds.SECRET, secret), request.getSeenIndex());
   }
 
-  private static void requireSeen(String subject, long changedAt, long seenAt) throws Rejection {
+  static void requireSeen(String subject, long changedAt, long seenAt) throws Rejection {
     if (seenAt > 0 && changedAt > seenAt) {
       throw Rejection.precondition(
           "%s has changed since the difference was shown, so nothing was done: look at it again",

@@ -73,8 +73,8 @@ public record StackRequests(
   public DeployStackResponse rollback(RollbackStackRequest request)
       throws StatusException, InterruptedException {
     var admission = admission();
-    var change = new ChangeStack(request.getName(), state -> admission.rollback(state, request));
-    return carryOut(change, request.getDryRun());
+    Rules rules = state -> PreviewedRollback.decide(admission, state, request);
+    return carryOut(new ChangeStack(request.getName(), rules), request.getDryRun());
   }
 
   public DeployStackResponse edit(EditServiceRequest request)

@@ -27,6 +27,7 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.Version;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import java.util.List;
@@ -37,13 +38,13 @@ public record SpecPatchEndpoints(ControlClient control, RegistryEndpoints regist
 
   public List<Operation<?, ?>> operations() {
     return List.of(
-        operation("POST /skein/v1/services/{id}/change", "service.change", DEPLOY)
+        operation("POST /skein/v1/services/{id}/change?version", "service.change", DEPLOY)
             .takes(ServiceChange.class)
             .answers(ChangeResult.class, this::changeService),
         operation("POST /skein/v1/services/{id}/edit", "service.edit", DEPLOY)
             .takes(EditServiceRequest.class)
             .answers(DeployStackResponse.class, this::editService),
-        operation("POST /skein/v1/nodes/{id}/change", "node.change", ADMIN)
+        operation("POST /skein/v1/nodes/{id}/change?version", "node.change", ADMIN)
             .takes(NodeChange.class)
             .answers(ChangeResult.class, request -> inSequence(request, this::changeNode)));
   }
@@ -80,9 +81,14 @@ public record SpecPatchEndpoints(ControlClient control, RegistryEndpoints regist
         throw e;
       }
       // Another attempt would undo an update that the user has not seen.
-      throw new ApiException(
-          409, "the service was updated by somebody else just now, and nothing was done");
+      throw outdated();
     }
+  }
+
+  private static ApiException outdated() {
+    return new ApiException(
+        409,
+        "the settings have changed since they were shown, so nothing was done: look at them again");
   }
 
   private ChangeResult update(ApiRequest<ServiceChange> request)
@@ -107,7 +113,7 @@ public record SpecPatchEndpoints(ControlClient control, RegistryEndpoints regist
     var update =
         UpdateServiceRequest.newBuilder()
             .setRef(service.getId())
-            .setVersion(service.getVersion())
+            .setVersion(version(request, "service", service.getVersion()))
             .setSpec(PlaceholderImage.normalized(spec.build()))
             .setRollback(change.getRollBack())
             .setRegistryAuth(RegistryEndpoints.auth(request));
@@ -182,14 +188,20 @@ public record SpecPatchEndpoints(ControlClient control, RegistryEndpoints regist
     var update =
         UpdateNodeRequest.newBuilder()
             .setRef(node.getId())
-            .setVersion(node.getVersion())
+            .setVersion(version(request, "node", node.getVersion()))
             .setSpec(spec);
     var updated = control.call().updateNode(update.build());
     request.answerAt(updated.getVersion().getIndex());
     return ChangeResult.newBuilder().addAllWarnings(updated.getWarningsList()).build();
   }
 
-  /// Retries if somebody else has changed the object between reading and writing.
+  /// Returns the version that the caller has seen, or else the one that was just read.
+  private static Version version(ApiRequest<?> request, String kind, Version read) {
+    return request.query("version") == null ? read : request.objectVersion(kind);
+  }
+
+  /// Retries if somebody else has changed the object between reading and writing, unless the
+  /// request is for a certain version.
   private static <Q extends Message> ChangeResult inSequence(
       ApiRequest<Q> request, Operation.Handler<Q, ChangeResult> change) throws Exception {
     for (var attempt = 1; ; attempt++) {
@@ -198,6 +210,9 @@ public record SpecPatchEndpoints(ControlClient control, RegistryEndpoints regist
       } catch (StatusException e) {
         if (e.getStatus().getCode() != Status.Code.ABORTED || attempt == ATTEMPTS_MAX) {
           throw e;
+        }
+        if (request.query("version") != null) {
+          throw outdated();
         }
       }
     }

@@ -141,6 +141,7 @@ public record ComposeEndpoints(
     }
     result.getShownBuilder().setDigest(digest).setTime(Times.timestamp(now));
     result.addAllChanges(answer.getChangesList()).addAllWarnings(answer.getWarningsList());
+    result.addAllLosses(answer.getLossesList());
     return result.setRevision(answer.getRevision()).build();
   }
 

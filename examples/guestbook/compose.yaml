@@ -40,6 +40,7 @@ services:
 
   redis:
     image: redis:7
+    restart: always
     command: [sh, -c, 'exec redis-server --dir /data --appendonly yes --requirepass "$$(cat /run/secrets/redis_password)"']
     secrets: [redis_password]
     volumes:

@@ -1,4 +1,4 @@
-# A job, and a service that a cron helper would start, with storage and logging of other drivers.
+# A job, and a service that a cron helper would start, with storage of other drivers.
 services:
   migrate:
     image: ${IMAGE}
@@ -11,7 +11,6 @@ services:
     command: tar -cf /nfs/backup.tar /data
     volumes: ["data:/data:ro", "nfs:/nfs", "cloud:/cloud"]
     logging:
-      driver: fluentd
       options: {tag: "{{.Name}}"}
     deploy:
       replicas: 0

@@ -605,7 +605,7 @@ class RealControlTest {
             image: app
             healthcheck: {test: [CMD-SHELL, pg_isready, -U, app]}
             volumes: ["cloud:/data"]
-            configs: [{source: settings, mode: 644}]
+            configs: [{source: settings, mode: 0644}]
             deploy:
               mode: global
               placement: {max_replicas_per_node: 1}
@@ -618,7 +618,11 @@ class RealControlTest {
     docker.ok("stack", "deploy", "--resolve-image=never", "-c", file, "s");
 
     assertThat(docker.run("service", "update", "-d", "s_app").err())
-        .contains("CMD-SHELL", "rclone", "0204", "max-per-node", "paused", "below its reservation");
+        .contains("CMD-SHELL", "rclone", "max-per-node", "paused", "below its reservation");
+
+    Files.writeString(Path.of(file), stack.replace("0644", "644"));
+    assertThat(docker.run("stack", "deploy", "--resolve-image=never", "-c", file, "s").err())
+        .contains("Error response", "write 0644");
   }
 
   @Test

@@ -37,6 +37,7 @@ services:
 
   database:
     image: ${POSTGRES}
+    restart: always
     command: [sh, /database.sh]
     configs: [database.sh, front.pl]
     volumes: ["data:/data", "/usr:/usr:ro"]

@@ -107,10 +107,7 @@ public final class ContainerOptions {
               .flag("mount", "Add a mount: type=volume|bind|tmpfs|image,source=,target=[,readonly]")
               .addAndRemove("Remove a mount by target path"),
           row(LOG, "Name", ContainerOptionTypes.LOG_DRIVER, "logging.driver", "Log Driver")
-              .flag(
-                  "log-driver",
-                  "Logging driver: json-file or local; with any other driver, logs still stay"
-                      + " on the node"),
+              .flag("log-driver", "Logging driver: json-file, local or none"),
           // Maps come last, because each has a heading of its own.
           row(LOG, "Options", PAIRS, "logging.options", "Log Options")
               .flag("log-opt", "Log rotation option: max-size=10m, max-file=3"),

@@ -59,6 +59,7 @@ final class NetworkAdmission implements KindRules<Network> {
     var spec = asked.getSpec();
     check(spec);
     checkName(state, spec);
+    UnsupportedNetworkOptions.check(state, spec);
     var isLan = Lans.isLan(spec);
     if (spec.getIngress() && !isLan) {
       checkIngress(state, spec);

@@ -253,8 +253,7 @@ final class DefinitionBuilder {
     var own = definition.build();
     var spec =
         DefinitionMapper.withFiles(
-            addresses.granted(
-                DefinitionMapper.withNetworkNames(state, labelled.build()), warnings, problems),
+            addresses.granted(DefinitionMapper.withNetworkNames(state, labelled.build()), problems),
             file ->
                 ResourceSteps.files(own, Kinds.of(file)).stream()
                     .filter(each -> each.getSpec().getName().equals(file.name()))

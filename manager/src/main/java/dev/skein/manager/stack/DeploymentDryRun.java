@@ -1,5 +1,6 @@
 package dev.skein.manager.stack;
 
+import dev.skein.manager.admission.UnsupportedNetworkOptions;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.query.ObjectLookup;
@@ -132,13 +133,14 @@ final class DeploymentDryRun {
     // Admission normalizes the spec, so a trial creation shows how this network would be stored.
     var trial = new TrialState(scratch.state(), scratch.now());
     trial.apply(List.of(ChangeSets.remove(Kinds.NETWORK, present.getId())));
-    var wanted = spec;
-    if (!spec.equals(present.getSpec())) {
-      ResourceSteps.createNetwork(trial, name, spec, present.getId());
+    UnsupportedNetworkOptions.checkChange(present.getSpec(), spec);
+    var stored = UnsupportedNetworkOptions.without(present.getSpec());
+    var wanted = UnsupportedNetworkOptions.without(spec);
+    if (!wanted.equals(stored)) {
+      ResourceSteps.createNetwork(trial, name, wanted, present.getId());
       wanted = ObjectLookup.network(trial.state(), present.getId()).getSpec();
     }
-    var paths =
-        SpecDiff.between(present.getSpec(), wanted).stream().map(FieldChange::getPath).toList();
+    var paths = SpecDiff.between(stored, wanted).stream().map(FieldChange::getPath).toList();
     var advice =
         "a network can't be changed (%s): give it another name, or remove the stack first"
             .formatted(String.join(", ", paths));

@@ -17,9 +17,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/// Decides which fixed addresses of a deployment's services the cluster can give. The others cause
-/// a warning instead of an error, because files with them have always deployed. On a LAN, where
-/// other hosts depend on the address, they cause an error.
+/// Checks that the cluster can give the services of a deployment their fixed addresses.
 final class FixedAddressRequests {
   private final ClusterState state;
   private final DeployStackRequest request;
@@ -38,11 +36,12 @@ final class FixedAddressRequests {
         .forEach(yielding::add);
   }
 
-  /// Returns the spec without the addresses that it can't have. Call this once for each service.
-  ServiceSpec granted(ServiceSpec spec, List<String> warnings, StackErrors errors) {
+  /// Reports the addresses that a service can't have, and returns its spec without them, so that
+  /// they cause no second error. Call this once for each service.
+  ServiceSpec granted(ServiceSpec spec, StackErrors errors) {
     var kept = spec.toBuilder();
     var configs = kept.getTaskTemplateBuilder().getNetworksBuilderList();
-    keepMacsOfLans(configs, warning -> warnings.add("service " + spec.getName() + ": " + warning));
+    keepMacsOfLans(configs, error -> errors.add("service " + spec.getName(), error));
     for (var config : configs) {
       var addresses = FixedAddresses.of(config.build());
       var network = network(config.getTarget());
@@ -51,15 +50,10 @@ final class FixedAddressRequests {
         continue;
       }
       var asked = SpecDiff.shortened(String.join(" and ", addresses), 100);
-      if (Lans.isLan(network.getSpec())) {
-        errors.add(
-            "service " + spec.getName(),
-            "it can't have %s in network %s: %s".formatted(asked, config.getTarget(), objection));
-      } else {
-        warnings.add(
-            "service %s: it does not get %s in network %s, and the cluster chooses its address: %s"
-                .formatted(spec.getName(), asked, config.getTarget(), objection));
-      }
+      errors.add(
+          "service " + spec.getName(),
+          "it can't have %s in network %s: %s; change that, or remove the address"
+              .formatted(asked, config.getTarget(), objection));
       config.clearIpv4Address().clearIpv6Address().clearMacAddress();
     }
     return kept.build();
@@ -68,7 +62,7 @@ final class FixedAddressRequests {
   /// A client does not know the drivers of external networks, so it names a service's MAC address
   /// in each of them. The first LAN network gets it.
   private void keepMacsOfLans(
-      List<NetworkAttachmentConfig.Builder> configs, Consumer<String> warn) {
+      List<NetworkAttachmentConfig.Builder> configs, Consumer<String> refuse) {
     var used = new HashSet<String>();
     var dropped = new HashSet<String>();
     for (var config : configs) {
@@ -81,7 +75,7 @@ final class FixedAddressRequests {
       }
     }
     if (!used.containsAll(dropped)) {
-      warn.accept("mac_address has no effect: only a LAN network has fixed MAC addresses");
+      refuse.accept("mac_address needs a LAN network: join a macvlan network, or leave it out");
     }
   }
 

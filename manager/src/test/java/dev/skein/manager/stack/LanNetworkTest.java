@@ -232,17 +232,16 @@ final class LanNetworkTest extends StackWorld {
   }
 
   @Test
-  void aFilesMacAddressGoesToTheLanAndIsOnlyAWarningElsewhere() throws Exception {
+  void aFilesMacAddressGoesToTheLanAndIsRefusedElsewhere() throws Exception {
     lan("lan", PARENT + SUBNET);
     lan("proxy", "driver: 'overlay'");
     join("dns", "proxy").setMacAddress(MAC);
     join("dns", "lan").setMacAddress(MAC);
     join("web", "proxy").setMacAddress("nonsense");
+    assertThatThrownBy(this::dryRun).hasMessageContaining("service web: mac_address needs a LAN");
 
-    assertThat(deployed().getWarningsList())
-        .singleElement()
-        .asString()
-        .startsWith("service web: mac_address has no effect");
+    drop("web");
+    assertThat(deployed().getWarningsList()).isEmpty();
     assertThat(task("dns").getAttachmentsList())
         .extracting(each -> each.getMacAddress())
         .containsExactly("", MAC);

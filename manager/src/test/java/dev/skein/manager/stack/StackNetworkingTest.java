@@ -196,17 +196,17 @@ final class StackNetworkingTest extends StackWorld {
   }
 
   @Test
-  void anAddressThatCannotBeGivenIsOnlyAWarning() throws Rejection {
+  void anAddressThatCannotBeGivenIsRefused() throws Rejection {
     attach("first", "172.22.1.9");
+    deployed();
     attach("twin", "172.22.1.9");
     attach("outside", "172.23.0.9");
     attach("many", "172.22.1.10");
     spec("many").getModeBuilder().getReplicatedBuilder().setReplicas(2);
-    assertThat(String.join("\n", deployed().getWarningsList()))
-        .contains("of another service", "not a usable address", "single replica")
-        .doesNotContain("service first");
-
     attach("late", service("first").getEndpoint().getVirtualIps(0).getAddr().replace("/24", ""));
-    assertThat(String.join("\n", deployed().getWarningsList())).contains("is in use by");
+    assertThatThrownBy(this::dryRun)
+        .hasMessageContainingAll(
+            "of another service", "not a usable address", "single replica", "is in use by")
+        .hasMessageNotContaining("service first");
   }
 }

@@ -205,9 +205,17 @@ public final class Mounts {
     for (var option : options.getOptionsList()) {
       var written = String.join("=", option.getElementsList());
       require(
-          written.equals("exec") || written.equals("noexec"),
-          "invalid tmpfs option '" + written + "': use exec or noexec");
+          written.matches("exec|noexec|[ug]id=[0-9]{1,9}"),
+          "invalid tmpfs option '" + written + "': use exec, noexec, or uid or gid with a number");
     }
+  }
+
+  /// Returns the options of a tmpfs that name its owner, such as `uid=1000`.
+  public static List<String> tmpfsOwner(MountSpec mount) {
+    return mount.getTmpfsOptions().getOptionsList().stream()
+        .map(option -> String.join("=", option.getElementsList()))
+        .filter(option -> option.matches("[ug]id=.*"))
+        .toList();
   }
 
   public static void checkPath(String what, String path) {

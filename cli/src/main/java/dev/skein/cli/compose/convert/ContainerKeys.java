@@ -35,7 +35,7 @@ final class ContainerKeys {
       if (container.getArgsCount() > 0) {
         container.addCommand("");
       } else {
-        entrypoint.warn("an empty entrypoint has no effect without a command");
+        entrypoint.error("an empty entrypoint leaves nothing to run: add a command");
       }
     }
   }

@@ -28,7 +28,7 @@ final class DeployKeys {
   private DeployKeys() {}
 
   /// @param job whether the service has to complete, whatever its mode says
-  static void map(ComposeKey service, boolean job, ComposeKey services, ServiceSpec.Builder spec) {
+  static void map(ComposeKey service, boolean job, ServiceSpec.Builder spec) {
     var deploy = service.get("deploy");
     spec.setMode(mode(service, job));
     var task = spec.getTaskTemplateBuilder();
@@ -44,7 +44,7 @@ final class DeployKeys {
     } else {
       // A job of Docker's stack files is tried again; a service of Compose is not.
       var once = job && !deploy.get("mode").text().endsWith("-job");
-      var mayEnd = !job && !hasSwarmsDefault(service, services);
+      var mayEnd = !job && !hasSwarmsDefault(service);
       restart(service.get("restart"), once ? "no" : mayEnd ? "on-failure" : "always", task);
     }
     var logging = service.get("logging");
@@ -118,13 +118,11 @@ final class DeployKeys {
         .build();
   }
 
-  /// Whether a service without `restart` is restarted even after exit code 0: its own `deploy` has
-  /// more than resources, or the file has a key of `deploy` that only Swarm knows.
-  private static boolean hasSwarmsDefault(ComposeKey service, ComposeKey services) {
-    return service.get("deploy").entries().stream().anyMatch(key -> !key.name().equals("resources"))
-        || services.entries().stream()
-            .flatMap(each -> each.get("deploy").entries().stream())
-            .anyMatch(key -> !key.name().matches("resources|replicas|restart_policy"));
+  /// Whether a service without `restart` is restarted even after exit code 0: its `deploy` has more
+  /// than resources.
+  private static boolean hasSwarmsDefault(ComposeKey service) {
+    return service.get("deploy").entries().stream()
+        .anyMatch(key -> !key.name().equals("resources"));
   }
 
   private static void restart(ComposeKey restart, String otherwise, TaskSpec.Builder task) {

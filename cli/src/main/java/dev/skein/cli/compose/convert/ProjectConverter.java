@@ -126,7 +126,7 @@ final class ProjectConverter {
       spec.getTaskTemplateBuilder().setRuntime(runtime.id());
     }
     var job = links.isAwaited(service) || service.get(SkeinKeys.KEY).get("schedule").isSet();
-    DeployKeys.map(service, job, root.get("services"), spec);
+    DeployKeys.map(service, job, spec);
     networks.map(service, spec);
     mounts.map(service, spec);
     if (runtime == RuntimeKind.VM) {

@@ -142,7 +142,11 @@ final class ServiceDependencies {
       return;
     }
     if (networks.isEmpty()) {
-      written.warn("has no effect: only services in overlay networks have names");
+      if (written.name().equals("links")) {
+        written.error(owner + " is in no network that has names: let both services join one");
+      } else {
+        written.warn("has no effect: only services in overlay networks have names");
+      }
       return;
     }
     written.spend((long) networks.size() * (alias.length() + Long.BYTES));

@@ -101,7 +101,7 @@ final class StackBuilds {
   }
 
   /// Stack files often travel without their sources, and then name an image that has been pushed.
-  private static boolean hasFiles(ComposeKey service) {
+  private boolean hasFiles(ComposeKey service) {
     var build = service.get("build");
     var context = build.get("context").text();
     if (!context.startsWith("/")) {
@@ -111,11 +111,14 @@ final class StackBuilds {
     if (needed.isEmpty() || (!needed.equals(context) && Files.exists(Path.of(needed)))) {
       return true;
     }
-    if (service.get("image").isSet()) {
+    var missing = needed + " is missing: give the directory as context, and the file as dockerfile";
+    if (!service.get("image").isSet()) {
+      build.error(missing);
+    } else if (namespace.project().stackFile()
+        && !service.get("pull_policy").text().equals("build")) {
       build.warn(needed + " is missing, so the image is not built but pulled");
     } else {
-      build.error(
-          needed + " is missing: give the directory as context, and the file as dockerfile");
+      build.error(missing + ", or remove build to pull the image");
     }
     return false;
   }

@@ -20,11 +20,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /// Maps the volumes, binds and temporary file systems of services.
 final class StackMounts {
   private static final String SOCKET = "/var/run/docker.sock";
+  private static final Pattern TMPFS_TUNING =
+      Pattern.compile("\\w*atime|a?sync|inode(32|64)|(nr_inodes|nr_blocks|huge|mpol)=.*");
 
   private final StackNamespace namespace;
   private final ComposeKey root;
@@ -46,7 +49,7 @@ final class StackMounts {
     for (var tmpfs : service.get("tmpfs").items()) {
       var other = mounts.get(tmpfs.text().split(":", 2)[0]);
       if (other != null && other.getType() != MountType.MOUNT_TYPE_TMPFS) {
-        tmpfs.warn("has no effect: " + other.getTarget() + " is a target under volumes");
+        tmpfs.error(other.getTarget() + " is a target under volumes too: keep one of the two");
       } else {
         tmpfs.read(text -> tmpfs(tmpfs, text)).ifPresent(mount -> add(mounts, tmpfs, mount));
       }
@@ -215,7 +218,6 @@ final class StackMounts {
   private static MountSpec.Builder tmpfs(ComposeKey given, String text) {
     var parts = text.split(":", 2);
     var mount = MountSpec.newBuilder().setType(MountType.MOUNT_TYPE_TMPFS).setTarget(parts[0]);
-    var hasOwner = false;
     for (var option : parts.length > 1 ? parts[1].split(",", -1) : new String[0]) {
       var value = option.substring(option.indexOf('=') + 1);
       switch (option.split("=", 2)[0]) {
@@ -228,14 +230,21 @@ final class StackMounts {
         case "exec", "noexec" ->
             mount.getTmpfsOptionsBuilder().addOptionsBuilder().addElements(option);
         case "ro" -> mount.setReadOnly(true);
-        case "uid", "gid" -> hasOwner |= !value.equals("0");
-        case "", "rw", "nosuid", "nodev" -> {}
-        default -> given.warn("the option " + option + " has no effect");
+        case "uid", "gid" -> {
+          if (!value.equals("0")) {
+            var owner = mount.getTmpfsOptionsBuilder().addOptionsBuilder();
+            owner.addAllElements(List.of(option.split("=", 2)));
+          }
+        }
+        case "", "defaults", "rw", "nosuid", "nodev" -> {}
+        default -> {
+          require(
+              TMPFS_TUNING.matcher(option).matches(),
+              "the option %s is not supported: use size, mode, uid, gid, exec or ro"
+                  .formatted(option));
+          given.warn("the option " + option + " has no effect");
+        }
       }
-    }
-    if (hasOwner) {
-      given.warn("a tmpfs belongs to root: in place of uid and gid it gets the mode 1777");
-      mount.getTmpfsOptionsBuilder().clearMode();
     }
     return mount;
   }

@@ -26,7 +26,7 @@ import java.util.TreeMap;
 final class StackNetworks {
   private static final String DEFAULT = "default";
   private static final String MAC = "mac_address";
-  private static final String NO_LAN = "has no effect: only a LAN network has fixed MAC addresses";
+  private static final String NO_LAN = "needs a LAN network: join a macvlan network, or leave it out";
 
   /// The option of a bridge network that gives the address of ports without one.
   private static final String PORT_ADDRESS = "com.docker.network.bridge.host_binding_ipv4";
@@ -85,13 +85,13 @@ final class StackNetworks {
         mayBeOnLan = true;
         attachment.setMacAddress(own.get(MAC).textOr(service.get(MAC).text()));
       } else if (own.get(MAC).isSet()) {
-        own.get(MAC).warn(NO_LAN);
+        own.get(MAC).error(NO_LAN);
       }
       attachments.put(name, attachment.build());
       address = network.get("driver_opts").get(PORT_ADDRESS).textOr(address);
     }
     if (!mayBeOnLan && service.get(MAC).isSet()) {
-      service.get(MAC).warn(NO_LAN);
+      service.get(MAC).error(NO_LAN);
     }
     var task = spec.getTaskTemplateBuilder().addAllNetworks(attachments.values());
     var mode = service.get("network_mode");
@@ -99,12 +99,24 @@ final class StackNetworks {
       task.addNetworksBuilder().setTarget(mode.text());
     }
     if (joined.isEmpty() && mode.text().matches("host|none")) {
-      if (!service.get("ports").items().isEmpty()) {
-        service.get("ports").warn("has no effect with `network_mode: " + mode.text() + "`");
-      }
+      unpublished(service.get("ports"), mode.text());
     } else {
       spec.getEndpointSpecBuilder().addAllPorts(ports(service.get("ports"), address));
       claim(service, spec.getEndpointSpec());
+    }
+  }
+
+  /// Ports that only repeat what a service on the node's network listens on are harmless.
+  private static void unpublished(ComposeKey ports, String mode) {
+    for (var port : ports.items()) {
+      var target = port.get("target").text();
+      if (mode.equals("host")
+          && port.get("published").textOr(target).equals(target)
+          && port.get("host_ip").text().matches("|0\\.0\\.0\\.0|::")) {
+        ports.warn("has no effect with `network_mode: host`");
+      } else {
+        port.error("can't be mapped with `network_mode: " + mode + "`: remove one of the two");
+      }
     }
   }
 
@@ -114,14 +126,10 @@ final class StackNetworks {
     var advice =
         "`network_mode: %s`: write it under that service"
             .formatted(service.get("network_mode").text());
-    for (var key : List.of("networks", "ports")) {
+    var keys = "networks ports hostname dns dns_search dns_opt extra_hosts " + MAC;
+    for (var key : keys.split(" ", -1)) {
       if (!service.get(key).items().isEmpty()) {
         service.get(key).error("does not go with " + advice);
-      }
-    }
-    for (var key : List.of("hostname", "dns", "dns_search", "dns_opt", "extra_hosts", MAC)) {
-      if (service.get(key).isSet()) {
-        service.get(key).warn("has no effect with " + advice);
       }
     }
   }
@@ -148,7 +156,7 @@ final class StackNetworks {
     var mode = service.get("network_mode");
     if (!mode.text().matches("|default")) {
       if (!listed.isEmpty()) {
-        mode.warn("has no effect beside networks");
+        mode.error("does not go with networks: keep one of the two");
         return listed;
       }
       if (!Networks.isLocal(mode.text())) {

@@ -8,15 +8,17 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /// The keys of the Compose Specification, and the values of keys, that have no counterpart on a
-/// cluster. All others are mapped. A key is refused only if the application would not run as meant
-/// without it, or would be less safe.
+/// cluster. All others are mapped. A key is refused if the application would behave differently
+/// without it, or would be less safe. Tuning keys and hints get a warning.
 final class UnmappedKeys {
   private static final String SERVICE = "services.*.";
 
   /// @param refused false for a warning
-  /// @param values a pattern for the values to which it applies; "" stands for a list or a mapping
+  /// @param values a pattern for the values to which it applies. A list counts as its texts with
+  ///     nothing between them, and a mapping as ""
   private record Rule(boolean refused, String values, String message) {}
 
   /// The mappings whose keys are names that the user chooses.
@@ -37,34 +39,45 @@ final class UnmappedKeys {
     ignore("", "memswap_limit", "limit memory with mem_limit");
     ignoreValue(SERVICE + "mem_swappiness", ".+", "limit memory with mem_limit");
     ignore("", "develop", "deploy again after a change");
-    ignore("", "device_cgroup_rules", "list each device under devices");
-    ignore("", "domainname", "write the full name in hostname");
     ignore("", "expose", "services in a network reach all of each other's ports");
+    refuse(
+        SERVICE + "external_links",
+        ".*:.*",
+        "a link can't rename another stack's service: give that service the alias, and join its"
+            + " network with `external: true`");
     ignore("", "external_links", "join the other stack's network with `external: true`");
-    ignore("", "gpus deploy.resources.reservations.devices", "list a GPU's files under devices");
-    ignore("", "pre_stop", "a task only gets its stop_signal");
-
-    ignore("", "userns_mode", "containers have the users of their node");
     ignore("", "ports.app_protocol", "x-skein.ports has the option app");
     ignore("", "volumes.bind.selinux", "containers get no SELinux labels");
-    ignore(
-        "networks.*.",
-        "link_local_ips",
-        "the cluster assigns addresses, so reach the service by its name");
-    ignore("networks.*.", "interface_name priority gw_priority", "nodes set up the interfaces");
+    ignore("networks.*.", "priority", "nodes set up the interfaces");
     ignore(
         "build.",
-        "cache_from cache_to entitlements isolation no_cache_filter privileged provenance sbom"
-            + " secrets.uid secrets.gid secrets.mode",
+        "cache_from cache_to isolation provenance sbom secrets.uid secrets.gid secrets.mode",
         "Docker, Podman and Buildah have no common option for it");
-    ignoreValue(SERVICE + "cgroup", "host", "each container has its own cgroup namespace");
-    ignoreValue(SERVICE + "ipc", "host|none", "for more shared memory, set shm_size");
-    ignoreValue(SERVICE + "isolation", "(?!default$).+", "it is for Windows");
-    ignoreValue(SERVICE + "runtime", "nvidia", "list a GPU's files under devices");
-    ignoreValue(SERVICE + "uts", ".+", "write `hostname: \"{{.Node.Hostname}}\"`");
-    ignoreValue("networks.*.enable_ipv4", "false", "every network has IPv4 addresses");
     ignoreValue("models", "", "run the model's server as a service");
 
+    var gpu = "list the GPU's files under devices";
+    unsupported("gpus deploy.resources.reservations.devices", ".*", gpu);
+    unsupported("runtime", "nvidia", gpu);
+    unsupported("device_cgroup_rules", ".+", "list each device under devices");
+    unsupported("domainname", ".+", "write the full name in hostname");
+    unsupported("pre_stop", "", "let the entrypoint do that when it gets the stop_signal");
+    unsupported("userns_mode", "(?!host$).+", "set user to one that is not root");
+    unsupported("cgroup", "host", "to read the node's cgroups, bind /sys/fs/cgroup");
+    unsupported("ipc", "host|none", "set shm_size for more shared memory, or use service:NAME");
+    unsupported("isolation", "(?!default$).+", "it is for Windows, so leave it out");
+    unsupported("uts", ".+", "write `hostname: \"{{.Node.Hostname}}\"`");
+    unsupported("networks.*.link_local_ips", ".+", "reach the service by its name");
+    unsupported("networks.*.interface_name", ".+", "nodes name the interfaces, so leave it out");
+    unsupported(
+        "networks.*.gw_priority",
+        "(?!0$).+",
+        "give the network of the default route the name that sorts first");
+    unsupported("build.no_cache_filter", ".+", "write `no_cache: true`");
+    unsupported(
+        "build.entitlements build.privileged",
+        "(?!false$).+",
+        "build and push the image yourself, and name it under image");
+    refuse("networks.*.enable_ipv4", "false", "every network has IPv4 addresses: leave it out");
     refuse(SERVICE + "credential_spec", "", "it is for Windows containers: leave it out");
     refuse(SERVICE + "models", ".*", "nodes run no models: run the model's server as a service");
     refuse(SERVICE + "provider", "", "nodes have no providers: give the service an image");
@@ -100,6 +113,13 @@ final class UnmappedKeys {
     add(key, new Rule(false, values, "has no effect: " + why));
   }
 
+  /// Refuses keys of a service.
+  private static void unsupported(String keys, String values, String instead) {
+    for (var key : keys.split(" ", -1)) {
+      refuse(SERVICE + key, values, "not supported: " + instead);
+    }
+  }
+
   private static void refuse(String key, String values, String message) {
     add(key, new Rule(true, values, message));
   }
@@ -121,11 +141,9 @@ final class UnmappedKeys {
       }
       for (var entry : item.entries()) {
         var key = (path.isEmpty() ? "" : path + ".") + (NAMED.contains(path) ? "*" : entry.name());
-        // Other extensions hold anything, often the anchors that services merge.
+        // Extensions hold anything, often the anchors that services merge.
         var isExtension = !NAMED.contains(path) && entry.name().startsWith("x-");
-        if (isExtension && entry.name().equals(SkeinKeys.KEY) && !path.equals("services.*")) {
-          entry.warn("has no effect here: write it directly under a service");
-        } else if (!isExtension && !entry.items().isEmpty() && !applyRule(entry, key)) {
+        if (!isExtension && !entry.items().isEmpty() && !applyRule(entry, key)) {
           walk(entry, key);
         }
       }
@@ -133,8 +151,11 @@ final class UnmappedKeys {
   }
 
   private static boolean applyRule(ComposeKey setting, String key) {
-    var text = setting.value() instanceof ComposeValue.Scalar scalar ? scalar.text() : "";
     for (var rule : RULES.getOrDefault(key, List.of())) {
+      var text =
+          setting.items().stream()
+              .map(item -> item.value() instanceof ComposeValue.Scalar scalar ? scalar.text() : "")
+              .collect(Collectors.joining());
       if (Pattern.compile(rule.values, Pattern.DOTALL).matcher(text).matches()) {
         if (rule.refused) {
           setting.error(rule.message);

@@ -3,6 +3,7 @@ package dev.skein.cli.compose.export;
 import static java.util.Objects.requireNonNull;
 
 import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.compose.convert.ConvertedStack;
@@ -26,6 +27,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 
@@ -112,8 +114,9 @@ public final class StackExporter {
           service.put("depends_on", dependencies(known.getDependsOnList()));
         }
       }
-      if (service.json().has("depends_on") && !service.json().has("deploy")) {
-        // Such a service could otherwise be taken for one that runs once.
+      if (!(service.json().get("deploy") instanceof JsonObject deploy)
+          || deploy.keySet().equals(Set.of("resources"))) {
+        // Such a service would otherwise be taken for one that runs once.
         service.put("restart", "always");
       }
       services.set(each.getValue(), service);

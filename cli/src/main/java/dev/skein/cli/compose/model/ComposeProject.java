@@ -13,13 +13,15 @@ import java.util.Map;
 /// @param variables the environment and the `.env` files
 /// @param inactive the keys of the services that no active profile includes
 /// @param pasted whether it is a text that somebody has sent, which may use no file of this machine
+/// @param stackFile whether it may be written for `docker stack deploy`
 public record ComposeProject(
     String name,
     Path directory,
     ComposeValue.Mapping root,
     Map<String, String> variables,
     List<String> inactive,
-    boolean pasted) {
+    boolean pasted,
+    boolean stackFile) {
   /// The key that marks a service's bind whose source was written as a relative path.
   public static final String RELATIVE = "#relative";
 

@@ -37,11 +37,7 @@ record ComposeEntryRules(LoadContext reading, Path directory, Map<String, String
     if (name.indexOf('\u00a0') >= 0) {
       advice = "replace its no-break spaces";
     }
-    if (List.of("build", "grant", "bind", "copy", "tmpfs").contains(type.name())) {
-      reading.tolerate(place, key, "unknown key: " + advice);
-    } else {
-      reading.error(place, key, "unknown key: " + advice);
-    }
+    reading.error(place, key, "unknown key: " + advice);
   }
 
   /// Applies the rules that concern several keys of a record.
@@ -72,7 +68,7 @@ record ComposeEntryRules(LoadContext reading, Path directory, Map<String, String
 
   private void finishMount(Mapping mount, String key) {
     if (mount.entries().remove(ShortForms.UNKNOWN_OPTION) != null) {
-      reading.warn(mount.place(), key, "an unknown option is ignored: write ro, rw, z or nocopy");
+      reading.error(mount.place(), key, "has an unknown option: write ro, rw, z or nocopy");
     }
     var target = text(mount, "target");
     if (target.startsWith("/")) {

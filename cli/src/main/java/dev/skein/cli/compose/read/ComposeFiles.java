@@ -105,7 +105,8 @@ public final class ComposeFiles {
         finished,
         Collections.unmodifiableMap(variables),
         List.copyOf(context.inactive),
-        options.isPasted());
+        options.isPasted(),
+        context.isStackFile());
   }
 
   /// The variables from which a valid project's secrets get their data, by the secrets' full names.
@@ -226,7 +227,7 @@ public final class ComposeFiles {
           var own = normalized(Interpolation.of(written.getValue(), variables::get, _ -> {}));
           if (own.isEmpty()) {
             var place = new SourceLocation(source.shown(), YamlDocument.line(written));
-            context.warn(place, "name", "is ignored: write a name of a-z, 0-9, _ and -");
+            context.error(place, "name", "write a name of a-z, 0-9, _ and -");
           } else {
             name = own;
           }

@@ -12,6 +12,7 @@ import dev.skein.cli.compose.model.ComposeValue.Sequence;
 import dev.skein.cli.compose.model.SourceLocation;
 import dev.skein.cli.compose.read.SchemaType.Kind;
 import dev.skein.cli.yaml.YamlDocument;
+import dev.skein.model.task.FileModes;
 import java.math.BigInteger;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -72,7 +73,7 @@ final class ComposeYamlReader {
       return context.replacing(new Empty(place));
     }
     if (tag.startsWith("!") && !tag.equals("!override") && !node.getTag().equals(Tag.ENV_TAG)) {
-      context.warn(place, key, "YAML drops a first word that begins with !: put it in quotes");
+      context.error(place, key, "YAML drops a first word that begins with !: put it in quotes");
     }
     context.spend(place, 0);
     var value =
@@ -101,6 +102,10 @@ final class ComposeYamlReader {
       context.warn(place, key, "YAML changes the spelling of this number: put it in quotes");
     }
     if (kind == Kind.MODE && bare && ScalarRules.isNumber(respelled) && !respelled.contains(".")) {
+      if (written.matches("[1-9][0-9]{2,3}")) {
+        FileModes.mistake(Integer.parseInt(written))
+            .ifPresent(mistake -> context.error(place, key, mistake));
+      }
       // Only a mode in quotes is octal without a leading zero.
       respelled = new BigInteger(respelled).toString(8);
     }
@@ -245,7 +250,7 @@ final class ComposeYamlReader {
           ? List.of(new Scalar(place, text))
           : items(spent(ShortForms.hosts(text, place)));
     } catch (IllegalArgumentException e) {
-      context.tolerate(place, key, String.valueOf(e.getMessage()));
+      context.error(place, key, String.valueOf(e.getMessage()));
       return List.of();
     }
   }
@@ -294,6 +299,19 @@ final class ComposeYamlReader {
       name = "cgroup";
     }
     var isRecord = type.kind() == Kind.RECORD;
+    var isService = type.name().equals("service");
+    if (isRecord && SkeinExtension.resembles(name) && !(isService && name.equals("x-skein"))) {
+      // At the top level it may hold an anchor, whose aliases have the value already.
+      if (!type.name().equals("file") || node.getAnchor().isEmpty()) {
+        context.error(
+            place,
+            key,
+            isService
+                ? "unknown key: did you mean \"x-skein\"?"
+                : "has no effect here: write x-skein directly under a service");
+      }
+      return;
+    }
     if (isRecord && !name.startsWith("x-") && !type.fields().containsKey(name)) {
       rules.unknown(name, type, key, place);
       return;

@@ -47,7 +47,10 @@ final class ConsistencyCheck {
   }
 
   void check() {
-    if (services.values().stream().anyMatch(service -> has(service, "deploy"))) {
+    // Compose files set limits under deploy too.
+    if (services.values().stream()
+        .flatMap(service -> entries(child(service, "deploy")).keySet().stream())
+        .anyMatch(key -> !key.equals("resources"))) {
       context.stackFile();
     }
     for (var entry : services.entrySet()) {
@@ -78,8 +81,7 @@ final class ConsistencyCheck {
     var test = items(child(service, "healthcheck", "test"));
     if (!test.isEmpty() && !TESTS.contains(text(test.getFirst()))) {
       var place = test.getFirst().place();
-      context.tolerate(
-          place, key + ".healthcheck.test", "begin the list with CMD, CMD-SHELL or NONE");
+      context.error(place, key + ".healthcheck.test", "begin the list with CMD, CMD-SHELL or NONE");
       entries(child(service, "healthcheck")).put("test", texts(place, List.of("NONE")));
     }
     for (var twins : TWINS) {

@@ -92,7 +92,12 @@ final class LoadContext {
     stackFile = true;
   }
 
-  /// Reports a mistake that `docker stack deploy` ignores: in its files that is only a warning.
+  boolean isStackFile() {
+    return stackFile;
+  }
+
+  /// Reports a harmless mistake that `docker stack deploy` ignores: in its files that is only a
+  /// warning.
   void tolerate(SourceLocation place, String key, String message) {
     if (stackFile) {
       warn(place, key, message + " (ignored, as by Docker's stack command)");

@@ -236,7 +236,14 @@ final class ProjectResolver {
     ignored.removeIf(key -> key.equals("name") || key.equals("external") || key.startsWith("x-"));
     if (!ignored.isEmpty()) {
       var keys = String.join(", ", ignored);
-      context.warn(resource.place(), section + "." + name, "is external, which ignores " + keys);
+      var message = "is external, which ignores " + keys;
+      if (text(resource, "internal").equals("true")
+          || !entries(child(resource, "driver_opts")).isEmpty()) {
+        var advice = ": remove external, or set that where it is created";
+        context.error(resource.place(), section + "." + name, message + advice);
+      } else {
+        context.warn(resource.place(), section + "." + name, message);
+      }
       ignored.forEach(entries(resource)::remove);
     }
   }

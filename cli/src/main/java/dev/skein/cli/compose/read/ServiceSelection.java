@@ -55,7 +55,8 @@ public final class ServiceSelection {
         withoutUnused(root),
         project.variables(),
         project.inactive(),
-        project.pasted());
+        project.pasted(),
+        project.stackFile());
   }
 
   static Mapping withoutUnused(Mapping root) {

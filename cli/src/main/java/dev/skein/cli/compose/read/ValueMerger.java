@@ -84,8 +84,13 @@ final class ValueMerger {
           && earlier != null
           && !(text(earlier, "source") + text(item, "source")).isEmpty()) {
         var other = earlier.place().line();
-        context.warn(
-            item.place(), key, "replaces the item on line " + other + ", of the same target");
+        if (text(earlier, "source").equals(text(item, "source"))) {
+          context.warn(
+              item.place(), key, "replaces the item on line " + other + ", of the same target");
+        } else {
+          context.error(
+              item.place(), key, "has the target of the item on line " + other + ": keep one");
+        }
       }
       var isPool = list.item().name().equals("pool");
       unique.put(identity, isPool ? of(context, list.item(), earlier, item) : item);

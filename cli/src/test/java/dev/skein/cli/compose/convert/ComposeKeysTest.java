@@ -140,7 +140,7 @@ class ComposeKeysTest {
           pull_policy: build
           platform: linux/arm64
           healthcheck: {disable: true}
-          restart: on-failure
+          restart: "no"
           scale: 3
           cpus: 2
           mem_limit: 2g
@@ -186,7 +186,7 @@ class ComposeKeysTest {
           pull_refresh_after: 1h
           runtime: runsc
           storage_opt: {size: 1g}
-          userns_mode: host
+          userns_mode: auto
           uts: host
       networks:
         own:
@@ -284,7 +284,8 @@ class ComposeKeysTest {
                 root,
                 project.variables(),
                 project.inactive(),
-                false));
+                false,
+                project.stackFile()));
     return lesser.conversion().equals(whole.conversion()) ? "dropped" : "mapped";
   }
 

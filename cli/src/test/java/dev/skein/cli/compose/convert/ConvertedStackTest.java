@@ -161,7 +161,6 @@ class ConvertedStackTest {
           extra_hosts: ["h:::1", "g:host-gateway"]       | hosts: "::1 h" hosts: "host-gateway g"
           security_opt: ["seccomp:unconfined", "apparmor=unconfined"] | seccomp { mode: "unconfined" } app_armor { mode: "disabled" }
           tmpfs: "/run:size=1m,mode=700,exec"            | tmpfs_options { size_bytes: 1048576 mode: 448 options { elements: "exec" } }
-          tmpfs: "/run:mode=700,uid=5"                   | target: "/run" tmpfs_options { }
           volumes: ["~/a:/a"]                            | type: MOUNT_TYPE_BIND source: "/home/me/a"
           volumes: ["/srv/a:/a"]                         | bind_options { create_mountpoint: true }
           x-skein: {canary: 1, progress_deadline: 1m}    | update_config { parallelism: 1 canary: 1 progress_deadline { seconds: 60 } }
@@ -240,13 +239,10 @@ class ConvertedStackTest {
         convert(
             """
             x-common: &common {image: a, x-skein: {canary: 1}}
-            services: {a: {<<: *common, deploy: {x-skein: {canary: 2}}}}
+            services: {a: {<<: *common}}
             """);
     assertThat(converted.spec("a").getUpdateConfig().getCanary()).isEqualTo(1);
-    assertThat(converted.warnings())
-        .singleElement()
-        .asString()
-        .contains("services.a.deploy.x-skein: has no effect here");
+    assertThat(converted.warnings()).isEmpty();
   }
 
   @Test
@@ -369,7 +365,7 @@ class ConvertedStackTest {
   }
 
   @Test
-  void aServiceWithoutRestartMayEndUnlessItIsWrittenForSwarm() throws IOException {
+  void aServiceWithoutRestartMayEndUnlessItHasSwarmsKeys() throws IOException {
     var file =
         """
         services:
@@ -382,9 +378,6 @@ class ConvertedStackTest {
         .isEqualTo(RestartCondition.RESTART_CONDITION_ON_FAILURE);
     assertThat(List.of("web", "worker"))
         .noneMatch(key -> converted.spec(key).getTaskTemplate().hasRestartPolicy());
-
-    var forSwarm = convert(file + "  agent: {image: a, deploy: {mode: global}}");
-    assertThat(forSwarm.spec("buckets").getTaskTemplate().hasRestartPolicy()).isFalse();
   }
 
   @Test
@@ -566,9 +559,18 @@ class ConvertedStackTest {
 
   @ParameterizedTest
   @CsvSource({"./missing, /missing", "., /Dockerfile"})
-  void withoutItsFilesAnImageIsPulledIfItHasAName(String context, String missing)
+  void withoutItsFilesAnImageIsPulledOnlyForASwarmFile(String context, String missing)
       throws IOException {
-    var named = service("build: " + context);
+    for (var keys :
+        List.of("deploy: {resources: {}}", "deploy: {replicas: 1}, pull_policy: build")) {
+      assertThat(service(keys + ", build: " + context).errors())
+          .singleElement()
+          .asString()
+          .contains(missing + " is missing", "remove build");
+    }
+    assertThat(convert("version: '3'\nservices: {a: {image: a, build: " + context + "}}").errors())
+        .isEmpty();
+    var named = service("deploy: {replicas: 1}, build: " + context);
     assertThat(named.container("a").getImage()).isEqualTo("a:latest");
     assertThat(named.conversion().builds()).isEmpty();
     assertThat(named.warnings()).singleElement().asString().contains(missing + " is missing");

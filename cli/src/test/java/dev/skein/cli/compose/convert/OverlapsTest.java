@@ -2,7 +2,6 @@ package dev.skein.cli.compose.convert;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.proto.v1.MountSpec;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -23,19 +22,6 @@ class OverlapsTest {
     assertThat(Converted.of(directory, yaml.formatted(false)).errors())
         .containsExactly(
             "compose.yaml:2: networks.two: another one is named back too, and differs: rename one");
-  }
-
-  @Test
-  void aTmpfsDoesNotReplaceAVolume() throws IOException {
-    var converted =
-        Converted.of(
-            directory,
-            "services: {a: {image: a, volumes: ['data:/a'], tmpfs: ['/a:size=1m']}}\n"
-                + "volumes: {data: {}}");
-    assertThat(converted.container("a").getMountsList())
-        .extracting(MountSpec::getSource)
-        .containsExactly("shop_data");
-    assertThat(converted.warnings()).singleElement().asString().contains("tmpfs[0]: has no effect");
   }
 
   @Test

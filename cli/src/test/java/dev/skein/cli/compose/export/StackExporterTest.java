@@ -182,6 +182,7 @@ class StackExporterTest {
                 configs:
                   - source: icon
                     target: /icon
+                restart: always
             configs:
               icon:
                 external: true

@@ -191,24 +191,20 @@ class ComposeValuesTest extends ProjectFolder {
         labels: A=hunter2
         environment: {A: !hunter2 }
         """);
-    assertThat(errors()).hasSize(8).noneMatch(error -> error.contains("hunter2"));
-    assertThat(problems.warnings()).hasSize(2).noneMatch(warning -> warning.contains("hunter2"));
+    assertThat(errors()).hasSize(9).noneMatch(error -> error.contains("hunter2"));
+    assertThat(problems.warnings()).hasSize(1).noneMatch(warning -> warning.contains("hunter2"));
   }
 
   @Test
   void whatChangesAValueGetsAWarning() throws IOException {
-    web("environment: {A: 1.10, B: $UNSET, C: $UNSET}\nvolumes: [/a:/a, '/b:/a:r0']");
+    web("environment: {A: 1.10, B: $UNSET, C: $UNSET}");
     valid();
     assertThat(problems.warnings())
         .containsExactly(
             "compose.yaml:4: services.web.environment.A: YAML changes the spelling of this number:"
                 + " put it in quotes",
             "compose.yaml:4: services.web.environment.B: the variable UNSET is not set, and counts"
-                + " as empty",
-            "compose.yaml:5: services.web.volumes[1]: an unknown option is ignored: write ro, rw, z"
-                + " or nocopy",
-            "compose.yaml:5: services.web.volumes: replaces the item on line 5, of the same"
-                + " target");
+                + " as empty");
   }
 
   @Test

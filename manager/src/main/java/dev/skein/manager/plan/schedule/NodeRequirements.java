@@ -14,6 +14,8 @@ import dev.skein.model.replica.Singletons;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.vm.CpuModels;
 import dev.skein.model.vm.Vms;
+import dev.skein.model.volume.Mounts;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Firmware;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
 import dev.skein.proto.v1.Node;
@@ -88,7 +90,11 @@ public record NodeRequirements(
             .toList(),
         placement.getMaxReplicas(),
         placement,
-        FeatureLevels.needs(revision),
+        // The owner of a tmpfs is a new value of an old field.
+        task.getContainerSpec().getMountsList().stream()
+                .allMatch(mount -> Mounts.tmpfsOwner(mount).isEmpty())
+            ? FeatureLevels.needs(revision)
+            : Math.max(FeatureLevels.needs(revision), Feature.FEATURE_SAFE_DEFAULTS_VALUE),
         task);
   }
 

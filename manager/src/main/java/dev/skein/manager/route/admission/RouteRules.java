@@ -3,7 +3,6 @@ package dev.skein.manager.route.admission;
 import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import dev.skein.common.text.LetterCase;
 import dev.skein.common.text.UserText;
 import dev.skein.manager.mutation.DurationRules;
 import dev.skein.manager.mutation.SpecLimits;
@@ -11,7 +10,6 @@ import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RedirectLoops;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.route.RouteCheck;
 import dev.skein.model.route.Routes;
 import dev.skein.model.service.Mode;
@@ -128,19 +126,6 @@ public final class RouteRules {
   public static List<String> warnings(
       ClusterState state, ServiceSpec spec, boolean isOnHostNetwork) {
     var warnings = new ArrayList<String>();
-    spec.getLabelsMap().keySet().stream()
-        .filter(key -> LetterCase.lower(key).startsWith("skein.rout") && !LabelRoutes.isKey(key))
-        .sorted()
-        .forEach(key ->
-            warnings.add(
-                "the label %s makes no route: name it skein.route or skein.route.NAME"
-                    .formatted(UserText.oneLine(key))));
-    if (spec.getTaskTemplate().getContainerSpec().getLabelsMap().keySet().stream()
-        .anyMatch(LabelRoutes::isKey)) {
-      warnings.add(
-          "a container's label makes no route: give skein.route to the service, with --label"
-              + " (--label-add in \"service update\") or under deploy.labels");
-    }
     if (isOnHostNetwork
         && spec.getEndpointSpec().getPortsList().stream()
             .anyMatch(port -> port.getOptions().getAllowCount() > 0)) {

@@ -17,13 +17,11 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskSpec;
 import java.net.InetAddress;
 import java.util.List;
-import java.util.Set;
 
 /// Validates the mounts and settings that only containers have.
 public final class ContainerRules {
 
   /// The drivers that keep logs on the node, as Skein does.
-  private static final Set<String> LOG_DRIVERS = Set.of("", "json-file", "local");
 
   private ContainerRules() {}
 
@@ -140,11 +138,8 @@ public final class ContainerRules {
   /// Returns warnings about settings that are stored but have no effect.
   static List<String> warnings(TaskSpec task) {
     var driver = task.getLogDriver();
-    if (!LOG_DRIVERS.contains(driver.getName())) {
-      return List.of(
-          "the log driver "
-              + driver.getName()
-              + " is not available: logs stay on the nodes, for `service logs`");
+    if (driver.getName().equals("none")) {
+      return List.of("with the log driver none, logs still stay on the nodes, for `service logs`");
     }
     if (driver.getOptionsCount() == 0) {
       return List.of();

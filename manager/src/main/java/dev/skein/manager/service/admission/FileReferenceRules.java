@@ -88,7 +88,7 @@ public final class FileReferenceRules {
             "%s: the files of a process belong to its user: leave uid and gid out", reference);
       }
     }
-    // Stack files often have a decimal 644, which Docker takes. Only its lower nine bits count.
+    // A service may already have a decimal 644. Only its lower nine bits count.
     var mode = reference.file().getMode();
     if ((mode & ~01777) != 0) {
       throw invalid("%s: invalid mode 0%o: use 0 to 0777", reference, mode);

@@ -76,6 +76,7 @@ public final class ServiceAdmission {
     spec = BackupRepositories.filled(state, ServiceSpec.getDefaultInstance(), spec);
     spec = VmImageRules.filled(state, ServiceSpec.getDefaultInstance(), spec);
     ServiceSpecRules.check(spec);
+    UnsupportedSettings.check(state, ServiceSpec.getDefaultInstance(), spec);
     VmImageRules.check(state, ServiceSpec.getDefaultInstance(), spec, warnings);
     FileReferenceRules.check(state, spec);
     var holder = state.serviceByName(spec.getName());
@@ -150,6 +151,7 @@ public final class ServiceAdmission {
     checkUnchangeable(service.getSpec(), spec);
     if (!request.getRollback()) {
       checkRuntime(service.getSpec(), spec);
+      UnsupportedSettings.check(state, service.getSpec(), spec);
       VmImageRules.check(state, service.getSpec(), spec, warnings);
       PlacementRules.checkChange(
           service.getSpec().getTaskTemplate().getPlacement(),

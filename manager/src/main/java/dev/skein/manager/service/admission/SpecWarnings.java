@@ -1,9 +1,9 @@
 package dev.skein.manager.service.admission;
 
 import dev.skein.model.network.Networks;
-import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.service.RuntimeKind;
+import dev.skein.model.task.FileModes;
 import dev.skein.model.task.FileReference;
 import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.ContainerSpec;
@@ -14,13 +14,13 @@ import dev.skein.proto.v1.TaskSpec;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Warns about settings that probably don't do what the user means. Docker accepts them and stack
-/// files have them, so they are not refused.
+/// Warns about settings that probably don't do what the user means, but do no harm, and about the
+/// [UnsupportedSettings] that a service already has.
 final class SpecWarnings {
   private SpecWarnings() {}
 
   static List<String> in(ServiceSpec spec) {
-    var warnings = new ArrayList<String>();
+    var warnings = new ArrayList<>(UnsupportedSettings.in(spec));
     var task = spec.getTaskTemplate();
     var limits = task.getResources().getLimits();
     var reserved = task.getResources().getReservations();
@@ -34,8 +34,8 @@ final class SpecWarnings {
     if (spec.getRollbackConfig().getFailureAction() == FailureAction.FAILURE_ACTION_ROLLBACK) {
       warnings.add("a rollback that fails is paused, not rolled back");
     }
-    if (!RuntimeKind.of(task).hasImage()) {
-      inProcess(task.getContainerSpec(), warnings);
+    if (!RuntimeKind.of(task).hasImage() && !task.getContainerSpec().getHostname().isEmpty()) {
+      warnings.add("the hostname is only a DNS name: a process has its node's host name");
     }
     inHealthcheck(task.getContainerSpec(), warnings);
     inFiles(task, warnings);
@@ -45,23 +45,11 @@ final class SpecWarnings {
     return warnings;
   }
 
-  private static void inProcess(ContainerSpec process, List<String> warnings) {
-    if (!process.getHostname().isEmpty()) {
-      warnings.add("the hostname has no effect: a process has its node's host name");
-    }
-    if (process.getGroupsCount() > 0) {
-      warnings.add("the groups have no effect: a process has its user's groups");
-    }
-  }
-
   private static void inHealthcheck(ContainerSpec container, List<String> warnings) {
     var test = container.getHealthcheck().getTestList();
     if (test.size() > 2 && test.getFirst().equals("CMD-SHELL")) {
       warnings.add(
           "the health check runs only the first text after CMD-SHELL: write one line, or use CMD");
-    }
-    if (!test.isEmpty() && !test.getFirst().equals("NONE") && !Defaults.hasHealthcheck(container)) {
-      warnings.add("the health check never runs: begin its test with CMD or CMD-SHELL");
     }
   }
 
@@ -74,15 +62,22 @@ final class SpecWarnings {
   }
 
   private static void inNetwork(NetworkAttachmentConfig network, List<String> warnings) {
-    inAliases(network.getAliasesList(), warnings);
+    inAliases(
+        network.getAliasesList().stream()
+            .filter(alias -> !UnsupportedSettings.isTemplate(alias))
+            .toList(),
+        warnings);
     for (var option : network.getDriverOptsMap().keySet()) {
-      warnings.add("the network option " + option + " has no effect");
+      if (!UnsupportedSettings.isEndpointOption(option)) {
+        warnings.add("the network option " + option + " has no effect");
+      }
     }
   }
 
   private static void inFiles(TaskSpec task, List<String> warnings) {
     for (var file : FileReference.of(task)) {
-      if (file.file().getMode() > file.mode()) {
+      if (file.file().getMode() > file.mode()
+          && FileModes.mistake(file.file().getMode()).isEmpty()) {
         warnings.add(
             "%s gets the mode 0%o: write modes with a leading 0".formatted(file, file.mode()));
       }

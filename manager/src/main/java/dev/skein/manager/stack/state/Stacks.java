@@ -122,6 +122,13 @@ public final class Stacks {
         StackDefinition.getDefaultInstance());
   }
 
+  /// The definitions of the revisions that a stack keeps; none if there is no such stack.
+  public static Stream<StackDefinition> definitions(ClusterState state, String stack) {
+    return Stream.ofNullable(state.byName(Kinds.STACK, stack))
+        .flatMap(each -> each.getRevisionsList().stream())
+        .map(revision -> definition(state, revision));
+  }
+
   /// The services that a deployment of the definition changes or waits for.
   public static List<StackService> deployed(StackDefinition definition, StackRevision revision) {
     var untouched = Set.copyOf(definition.getUntouchedList());

@@ -77,13 +77,13 @@ class ContainerRulesTest {
         ContainerRules.withoutEmptySettings(
             service(
                 """
-                container_spec {image: 'nginx' healthcheck {test: ['curl', 'localhost']}}
-                networks {aliases: 'db{{.Task.Slot}}' driver_opts {key: 'a' value: 'b'}}
+                container_spec {image: 'nginx' healthcheck {test: ['CMD-SHELL', 'a', 'b']}}
+                networks {aliases: 'd b' driver_opts {key: 'a' value: 'b'}}
                 resources {limits {pids: -1}}
                 """));
     ServiceSpecRules.check(spec);
     assertThat(String.join("; ", SpecWarnings.in(spec)))
-        .contains("never runs", "no DNS name", "option a has no effect");
+        .contains("only the first text", "no DNS name", "option a has no effect");
   }
 
   @Test

@@ -96,7 +96,7 @@ class ServiceUpdateTest {
   }
 
   @Test
-  void aHostnameAndGroupsOfAProcessGetAWarning() throws Rejection {
+  void aHostnameOfAProcessGetsAWarningAndGroupsAreRefused() throws Rejection {
     create(Specs.web());
     var named = Specs.web().toBuilder();
     named.getTaskTemplateBuilder().getContainerSpecBuilder().setHostname("box");
@@ -106,10 +106,7 @@ class ServiceUpdateTest {
         .contains("its node's host name");
     var grouped = Specs.web().toBuilder();
     grouped.getTaskTemplateBuilder().getContainerSpecBuilder().addGroups("tape");
-    assertThat(update(grouped.build()).warnings())
-        .singleElement()
-        .asString()
-        .contains("its user's groups");
+    assertThatThrownBy(() -> update(grouped.build())).hasMessageContaining("its user's groups");
   }
 
   private static ServiceSpec placed(String constraint, String spread) {

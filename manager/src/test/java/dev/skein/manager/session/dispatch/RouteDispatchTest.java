@@ -297,13 +297,14 @@ class RouteDispatchTest {
     var labelled = spec("a").putLabels("skein.route", "a.test:80").putLabels("skein.route.x", "?");
     create(spec("a"));
     var stored = requireNonNull(world.store.state().service("a")).toBuilder();
-    stored.getSpecBuilder().putAllLabels(labelled.getLabelsMap());
+    stored.getSpecBuilder().putAllLabels(labelled.putLabels("skein.router", "?").getLabelsMap());
     world.change(ChangeSets.update(stored.build()).toBuilder());
-    assertThat(update(labelled.putLabels("skein.router", "?")).getSpec().getRoutesList()).isEmpty();
+    assertThat(update(labelled.putLabels("other", "?")).getSpec().getRoutesList()).isEmpty();
     assertThatThrownBy(() -> update(labelled.clone().putLabels("skein.route.x", "??")))
         .hasMessageStartingWith("label skein.route.x: invalid host");
     update(spec("a"));
-    assertThat(update(labelled.removeLabels("skein.route.x")).getSpec().getRoutesCount()).isOne();
+    var corrected = labelled.removeLabels("skein.route.x").removeLabels("skein.router");
+    assertThat(update(corrected).getSpec().getRoutesCount()).isOne();
   }
 
   @Test
@@ -314,22 +315,6 @@ class RouteDispatchTest {
     create(spec);
     assertThat(table(open("n1")).hasHoldTime()).isTrue();
     assertThatThrownBy(() -> update(spec.clearRoutes())).hasMessageContaining("add a route");
-  }
-
-  @Test
-  void aLabelThatOnlyLooksLikeARouteGetsAWarning() throws Rejection {
-    var spec =
-        spec("a").putLabels("skein.routes", "a.test:80").putLabels("skein.route", "b.test:80");
-    spec.getTaskTemplateBuilder().getContainerSpecBuilder().putLabels("skein.route", "c.test:80");
-    var request = CreateServiceRequest.newBuilder().setSpec(spec).build();
-    assertThat(
-            admission
-                .admit(world.store.state(), new Mutation.CreateService(request, "a", world.now))
-                .warnings())
-        .filteredOn(each -> each.contains("makes no route"))
-        .satisfiesExactly(
-            each -> assertThat(each).contains("skein.routes"),
-            each -> assertThat(each).contains("deploy.labels"));
   }
 
   @Test

@@ -257,10 +257,15 @@ public final class TaskMounts {
   private static FileSystemSource tmpfs(MountSpec mount) {
     var given = mount.getTmpfsOptions();
     var options = new ArrayList<>(List.of("nosuid", "nodev"));
-    if (given.getOptionsCount() == 0
-        || !given.getOptionsList().getLast().getElementsList().contains("exec")) {
+    var execution =
+        given.getOptionsList().stream()
+            .flatMap(option -> option.getElementsList().stream())
+            .filter(word -> word.endsWith("exec"))
+            .toList();
+    if (execution.isEmpty() || execution.getLast().equals("noexec")) {
       options.add("noexec");
     }
+    options.addAll(Mounts.tmpfsOwner(mount));
     if (given.getSizeBytes() > 0) {
       options.add("size=" + given.getSizeBytes());
     }

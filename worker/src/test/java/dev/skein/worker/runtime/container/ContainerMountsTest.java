@@ -299,7 +299,8 @@ class ContainerMountsTest {
         mounts {type: MOUNT_TYPE_TMPFS target: '/b/inner' tmpfs_options {size_bytes: 8192}}
         mounts {source: '%s' target: '/b' read_only: true bind_options {propagation: 'rslave'}}
         mounts {type: MOUNT_TYPE_TMPFS target: '/t' tmpfs_options {mode: 0710}}
-        mounts {type: MOUNT_TYPE_TMPFS target: '/x' tmpfs_options {options {elements: 'exec'}}}
+        mounts {type: MOUNT_TYPE_TMPFS target: '/x' tmpfs_options {
+          options {elements: 'exec'} options {elements: ['uid', '5']} options {elements: ['gid', '6']}}}
         """
             .formatted(source);
     assertThat(
@@ -307,8 +308,8 @@ class ContainerMountsTest {
                 image,
                 mounts,
                 "touch /b/x /b/inner/x 2>&1; grep -o size=8k /proc/mounts; stat -c %a /t;"
-                    + " grep ' /[tx] .*noexec' /proc/mounts | cut -d' ' -f2"))
-        .containsExactly("touch: /b/x: Read-only file system", "size=8k", "710", "/t");
+                    + " stat -c %u:%g /x; grep ' /[tx] .*noexec' /proc/mounts | cut -d' ' -f2"))
+        .containsExactly("touch: /b/x: Read-only file system", "size=8k", "710", "5:6", "/t");
     assertThatThrownBy(() -> lab.output(image, "mounts {source: '/no/such' target: '/b'}", "true"))
         .hasMessageEndingWith("bind source path does not exist: /no/such");
   }

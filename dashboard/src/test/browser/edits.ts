@@ -133,17 +133,18 @@ async function refusesAnOutdatedDifference(admin: Watcher): Promise<void> {
   await page.keyboard.press("Escape");
 }
 
-async function asksBeforeAGuardEnds(admin: Watcher): Promise<void> {
+async function keepsAGuardInARollback(admin: Watcher): Promise<void> {
   const dialog = admin.page.getByRole("dialog");
   const routes = () => skein("service", "inspect", "--format", "{{json .Spec.Routes}}", WEB);
   await skein("service", "update", "--detach", "--route-set", "admin.localhost,allow=10.9.0.0/16", WEB);
   await go(admin, `/services/${WEB}?tab=routes`, "admin.localhost");
   await button(admin.page, "Roll back").click();
   await button(dialog, "Roll back").click();
-  await button(dialog, "Roll back anyway").waitFor();
-  assert.match(await routes(), /10\.9\.0\.0/);
-  await button(dialog, "Roll back anyway").click();
+  await dialog.getByText("keeps the address list of admin.localhost").waitFor();
+  await admin.page.keyboard.press("Escape");
   await dialog.waitFor({ state: "detached" });
+  assert.match(await routes(), /10\.9\.0\.0/);
+  await skein("service", "update", "--detach", "--route-set", "admin.localhost,no-allow", WEB);
   assert.doesNotMatch(await routes(), /10\.9\.0\.0/);
 }
 
@@ -177,6 +178,6 @@ export async function editsAsEachRole(admin: Watcher): Promise<void> {
   await go(admin, `/stacks/${STACK}`, "The next deployment can undo changes");
   await admin.page.getByRole("link", { name: "See the changes" }).click();
   await shows(admin.page, "by dora");
-  await asksBeforeAGuardEnds(admin);
+  await keepsAGuardInARollback(admin);
   await skein("stack", "rm", "--detach", STACK);
 }

@@ -162,8 +162,8 @@ public final class Admission {
     return switch (mutation) {
       case Mutation.CreateService(var request, var id, var now) ->
           ServiceAdmission.create(state, request, id, now);
-      case Mutation.UpdateService(var request, var now) ->
-          ServiceAdmission.update(state, request, now);
+      case Mutation.UpdateService(var request, var dropped, var now) ->
+          ServiceAdmission.update(state, request, dropped, now);
       case Mutation.Autoscale decided -> ServiceAdmission.autoscale(state, decided);
       case Mutation.WithRules own -> own.decide(state);
       case Mutation.RemoveService(var request) -> removeService(state, request);

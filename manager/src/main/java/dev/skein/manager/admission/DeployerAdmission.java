@@ -83,10 +83,10 @@ final class DeployerAdmission {
             Kinds.SERVICE, spec.getLabelsOrDefault(Stacks.LABEL, ""), spec.getName());
         yield mutation;
       }
-      case Mutation.UpdateService(var request, var now) -> {
+      case Mutation.UpdateService(var request, var dropped, var now) -> {
         var id = ObjectLookup.service(scope, request.getRef()).getId();
         deployer.checkAsked(OfflineSpecCheck.tidied(request.getSpec()));
-        yield new Mutation.UpdateService(request.toBuilder().setRef(id).build(), now);
+        yield new Mutation.UpdateService(request.toBuilder().setRef(id).build(), dropped, now);
       }
       case Mutation.RemoveService(var request) ->
           new Mutation.RemoveService(

@@ -6,11 +6,14 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.UnaryResponse;
+import dev.skein.manager.service.protection.ClosedRoutes;
+import dev.skein.manager.service.protection.Protections;
 import dev.skein.manager.service.query.Convergence;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.stack.FoundData;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.access.Principals;
+import dev.skein.model.review.Consent;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.CreateServiceResponse;
@@ -64,8 +67,9 @@ record ServiceRequests(
   }
 
   CompletableFuture<UpdateServiceResponse> update(UpdateServiceRequest request) {
+    var dropped = Protections.droppedBy(Consent.CURRENT.get());
     return mutations
-        .submit(new Mutation.UpdateService(request, clock.instant()))
+        .submit(new Mutation.UpdateService(request, dropped, clock.instant()))
         .thenApply(done ->
             UpdateServiceResponse.newBuilder()
                 .setVersion(done.version())
@@ -101,7 +105,9 @@ record ServiceRequests(
   ServiceConvergence convergence(ReadScope scope, ConvergenceRequest request)
       throws StatusException {
     var service = ObjectLookup.service(scope, request.getRef());
+    var found = Convergence.of(scope.state(), service, request, clock.instant());
     return scope.redacted(
-        service, Convergence.of(scope.state(), service, request, clock.instant()));
+        service,
+        request.getRollback() ? ClosedRoutes.afterRollback(scope.state(), service, found) : found);
   }
 }

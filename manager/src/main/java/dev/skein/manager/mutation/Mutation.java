@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.RemoveServiceRequest;
@@ -15,6 +16,7 @@ import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.Version;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
+import java.util.Set;
 
 /// A requested change. It carries all ids and times, so that
 /// [dev.skein.manager.admission.Admission] can repeat its decision on a newer state.
@@ -63,8 +65,14 @@ public sealed interface Mutation {
 
   /// Changes a service's spec, rolls it back, or promotes its canaries.
   ///
+  /// @param dropped the types of protection that a rollback does not keep
   /// @param now start of a rollback or of a job's iteration
-  record UpdateService(UpdateServiceRequest request, Instant now) implements Mutation {}
+  record UpdateService(UpdateServiceRequest request, Set<LossType> dropped, Instant now)
+      implements Mutation {
+    public UpdateService(UpdateServiceRequest request, Instant now) {
+      this(request, Set.of(), now);
+    }
+  }
 
   /// Changes the replicas of an autoscaled service, as decided by the leader.
   ///

@@ -27,9 +27,6 @@ public final class LossNotices {
   /// A new leader has this long to tell the channels.
   static final Duration KEPT = Duration.ofHours(1);
 
-  /// Stands for the user of a rollback that follows a failure by itself.
-  public static final String AUTOMATIC = "an automatic rollback";
-
   private static final int KEPT_MAX = 30;
   private static final Set<LossType> OF_ROUTES =
       EnumSet.range(LossType.LOSS_TYPE_PASSWORD, LossType.LOSS_TYPE_TLS);
@@ -56,11 +53,6 @@ public final class LossNotices {
     var kept = notices.subList(Math.max(0, notices.size() - KEPT_MAX), notices.size());
     var recorded = cluster.toBuilder().clearLossNotices().addAllLossNotices(kept);
     return List.of(ChangeSets.update(Kinds.CLUSTER, recorded.build()));
-  }
-
-  /// Returns the losses that the channels hear of.
-  public static List<Loss> told(List<Loss> losses) {
-    return losses.stream().filter(LossNotices::isTold).toList();
   }
 
   private static boolean isTold(Loss loss) {

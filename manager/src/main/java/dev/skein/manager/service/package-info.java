@@ -6,6 +6,9 @@
 ///    nodes.
 /// 3. `query` tells clients whether the service has converged, and why not.
 ///
+/// Deployments and rollbacks take their specs through `protection`, which keeps access control,
+/// backup schedules and standbys.
+///
 /// Updates and drains ask `DisruptionBudget` before they stop a healthy replica. The budget follows
 /// from task states alone, so all planners and all leaders get the same answer.
 ///

@@ -94,13 +94,19 @@ final class DefinitionBuilder {
 
     var services = new LinkedHashMap<String, StackService>();
     chosen.forEach((key, each) -> services.put(key, defined(each)));
+    var orphans =
+        running.getServicesList().stream()
+            .map(each -> each.getSpec().getName())
+            .filter(key -> !listed.containsKey(key) && !OrphanedServices.isInactive(request, key))
+            .toList();
+    if (request.getPrune() && !orphans.isEmpty()) {
+      removals.addAll(orphans);
+      spareProtections(stack);
+    }
     for (var each : running.getServicesList()) {
       var key = each.getSpec().getName();
-      var isOrphan = !listed.containsKey(key) && !OrphanedServices.isInactive(request, key);
-      if (isOrphan && request.getPrune()) {
-        removals.add(key);
-      } else if (!chosen.containsKey(key)) {
-        if (isOrphan) {
+      if (!chosen.containsKey(key) && !removals.contains(key)) {
+        if (orphans.contains(key)) {
           reportOrphan(key, users);
         }
         services.put(key, each.toBuilder().addAllDependsOn(formerDependencies(key)).build());
@@ -121,8 +127,21 @@ final class DefinitionBuilder {
     services.keySet().forEach(key -> place(key, services, placed, new ArrayList<>()));
   }
 
+  /// The file's services that this request leaves alone need their logins, too.
+  private void spareProtections(Stack stack) {
+    var specs =
+        request.getContent().getServicesList().stream()
+            .map(each -> each.getSpec().toBuilder().putLabels(Stacks.LABEL, name).build())
+            .toList();
+    var kept = StackProtections.of(state, stack.getRevisionsList(), specs, removals);
+    var known = earlier.stream().flatMap(each -> each.getServicesList().stream()).toList();
+    warnings.addAll(StackProtections.spare(kept, known, removals));
+  }
+
   private void reportOrphan(String key, List<ServiceSpec> deployed) {
-    warnings.add("service %s is not in the file, and stays: --prune removes it".formatted(key));
+    if (!request.getPrune()) {
+      warnings.add("service %s is not in the file, and stays: --prune removes it".formatted(key));
+    }
     var orphan = Objects.requireNonNull(state.serviceByName(key));
     for (var spec : deployed) {
       var conflict = OrphanedServices.conflict(state, orphan, spec);

@@ -2,7 +2,6 @@ package dev.skein.manager.stack;
 
 import dev.skein.common.text.UserText;
 import dev.skein.manager.review.ChangeReview;
-import dev.skein.manager.review.LossNotices;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
@@ -90,22 +89,6 @@ final class DeploymentReview {
               .collect(Collectors.toSet()));
     }
     return dependencies;
-  }
-
-  /// Returns what the rollback after a failed step takes away, as far as the channels hear of it.
-  /// Nobody can be asked about that rollback.
-  static List<Loss> ofAutomaticRollback(TrialState step, Stack before, Stack after) {
-    if (Stacks.latest(after).getNumber() == Stacks.latest(before).getNumber()) {
-      return List.of();
-    }
-    var trial = new TrialState(step.state(), step.now());
-    var _ = new DeploymentDryRun(trial, after, key -> key, new StackErrors());
-    try {
-      return LossNotices.told(of(step.state(), trial, after));
-    } catch (Rejection _) {
-      // The rollback's own steps will fail for the same reason.
-      return List.of();
-    }
   }
 
   /// Adds the losses to an answer, and to its warnings.

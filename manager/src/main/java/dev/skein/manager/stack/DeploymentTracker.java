@@ -66,8 +66,8 @@ final class DeploymentTracker {
     this.state = state;
     this.stack = stack;
     this.now = now;
-    var revision = Stacks.latest(stack);
-    for (var wanted : Stacks.deployed(Stacks.definition(state, revision), revision)) {
+    var services = StackProtections.deployed(state, stack);
+    for (var wanted : services) {
       var name = wanted.getSpec().getName();
       var service = state.serviceByName(name);
       if (service != null && ServiceDeployStep.isTaken(stack, service)) {
@@ -75,7 +75,7 @@ final class DeploymentTracker {
       }
     }
     members.values().forEach(this::judgeRestarts);
-    for (var wanted : Stacks.deployed(Stacks.definition(state, revision), revision)) {
+    for (var wanted : services) {
       var name = wanted.getSpec().getName();
       var member = members.remove(name);
       members.put(name, member != null ? member : pending(wanted));

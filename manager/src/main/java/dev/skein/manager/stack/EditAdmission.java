@@ -9,9 +9,7 @@ import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.stack.StackAdmission.Decision;
-import dev.skein.manager.stack.state.NameAuthors;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DeploymentMark;
 import dev.skein.proto.v1.DeploymentState;
@@ -20,7 +18,6 @@ import dev.skein.proto.v1.EditServiceRequest;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Stack;
-import dev.skein.proto.v1.StackDefinition;
 import dev.skein.proto.v1.StackRevision;
 import dev.skein.proto.v1.UpdateObjectRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
@@ -144,23 +141,11 @@ final class EditAdmission {
                 new ServiceDeployStep(state, stack, wanted, _ -> false, now).hasDrifted())) {
       return stack;
     }
-    var definition = running(state, stack).setId(ids.next()).build();
-    trial.apply(List.of(ChangeSets.create(Kinds.STACK_DEFINITION, definition)));
     var revision =
         StackRevision.newBuilder()
-            .setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYED)
-            .setDefinitionId(definition.getId())
             .setEdited(true)
             .setMessage("the stack as updates of its services had left it");
-    return StackRevisions.begun(StackRevisions.withCompleted(state, stack), revision, now);
-  }
-
-  private StackDefinition.Builder running(ClusterState source, Stack stack) throws Rejection {
-    var nothing = DeployStackRequest.newBuilder().setName(stack.getSpec().getName()).build();
-    var problems = new StackErrors();
-    var definition = new DefinitionBuilder(source, stack, nothing, key -> key, problems, now);
-    problems.throwAny();
-    return NameAuthors.recorded(source, stack, definition.definition(), false).toBuilder();
+    return RunningStack.recorded(trial, stack, ids.next(), revision);
   }
 
   /// Keeps a completed job from running again, and marks a service that the revision waits for.
@@ -204,7 +189,7 @@ final class EditAdmission {
           "the deployment of revision %d has failed, and this change does not complete it"
               .formatted(latest.getNumber()));
     }
-    var definition = running(trial.state(), stack);
+    var definition = RunningStack.definition(trial.state(), stack, now);
     var untouched = new ArrayList<>(definition.getUntouchedList());
     untouched.removeAll(watched);
     definition.setId(ids.next()).clearUntouched().addAllUntouched(untouched);

@@ -17,6 +17,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -106,6 +107,34 @@ final class OrphanedServices {
       }
     }
     return warnings;
+  }
+
+  /// Names the volumes that a new stack gets from a removed stack of the same name.
+  static List<String> ofRemovedStack(ClusterState state, String stack, List<ServiceSpec> wanted) {
+    var warnings = new TreeSet<String>();
+    for (var node : VolumeClaimHolders.of(state)) {
+      for (var claim : node.getVolumeClaimsList()) {
+        if (!claim.getService().startsWith(stack + "_")
+            || state.serviceByName(claim.getService()) != null) {
+          continue;
+        }
+        var heirs =
+            wanted.stream()
+                .filter(spec ->
+                    VolumeLocator.mounts(
+                        Service.newBuilder().setSpec(spec).build(), claim.getVolume()))
+                .toList();
+        for (var heir : heirs) {
+          warnings.add(
+              "service %s gets the data that an earlier stack %s has left in the %s"
+                  .formatted(
+                      heir.getName(),
+                      stack,
+                      new VolumeLocator.Home(node, claim).describe(state, claim.getSlots(0))));
+        }
+      }
+    }
+    return List.copyOf(warnings);
   }
 
   /// Names the volumes that a new stack would have found under another project name.

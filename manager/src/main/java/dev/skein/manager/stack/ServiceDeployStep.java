@@ -65,6 +65,9 @@ final class ServiceDeployStep {
   private ServiceSpec spec;
   private int restarts;
 
+  /// Whether it has failed with the very spec that the revision has only recorded, not deployed.
+  private boolean hasFailedAsRecorded;
+
   /// @param replaced whether the deployment has replaced the tasks of the service with this name
   ServiceDeployStep(
       ClusterState state,
@@ -96,6 +99,11 @@ final class ServiceDeployStep {
     spec = keeping(present, RelativeBindMounts.kept(present, spec, false, keptBinds));
     spec = RouteLabels.expected(present, spec);
     var health = new DependencyHealth(state, running, now);
+    hasFailedAsRecorded =
+        hasEnded(health, running)
+            && TaskChangeRules.isSame(
+                TaskChangeRules.revision(present), TaskChangeRules.revision(spec))
+            && Stacks.definition(state, revision).getUntouchedList().contains(spec.getName());
     var follows =
         wanted.getDependsOnList().stream()
             .anyMatch(each -> each.getRestart() && replaced.test(each.getService()));
@@ -205,7 +213,10 @@ final class ServiceDeployStep {
   /// not run.
   boolean skipsRun() {
     return hasCompletedBefore()
-        || (revision.getKeepsJobs() && Mode.of(spec).isJob() && !spec.hasSchedule());
+        || (revision.getKeepsJobs()
+            && Mode.of(spec).isJob()
+            && !spec.hasSchedule()
+            && !hasFailedAsRecorded);
   }
 
   private boolean hasCompletedBefore() {
@@ -243,14 +254,10 @@ final class ServiceDeployStep {
     var change = admitted.changes().getFirst();
     var service =
         (stored == null ? change.getCreate() : change.getUpdate()).getService().toBuilder();
-    var isForced =
-        stored != null
-            && stored.getSpec().getTaskTemplate().getForceUpdate()
-                != spec.getTaskTemplate().getForceUpdate();
     var beginsRun = stored == null || stored.getSpecVersion() != service.getSpecVersion();
     if (hasCompletedBefore() && beginsRun) {
       service.setCompletedVersion(service.getSpecVersion()).clearUpdateStatus();
-    } else if (skipsRun() && beginsRun && !isForced) {
+    } else if (skipsRun() && beginsRun) {
       service.getJobStatusBuilder().setWaiting(true);
     }
     StopStartSteps.resume(service, trial.now()).clearOrder();

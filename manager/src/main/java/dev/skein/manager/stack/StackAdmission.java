@@ -23,6 +23,7 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.RollbackStackRequest;
@@ -44,6 +45,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 
@@ -133,14 +135,25 @@ public final class StackAdmission {
           .getCheckpointBuilder()
           .setKeep(request.getCheckpointKeep());
     }
+    var kept = new ArrayList<String>();
+    var overlay = StackProtections.overlay(state, stack, definition, revision.build(), kept);
+    // An earlier attempt of this request may have stored another overlay.
+    if (overlay.getServicesCount() > 0
+        || state.objects(Kinds.STACK_DEFINITION).containsKey(overlay.getId())) {
+      changes.addAll(stored(state, overlay, name, problems));
+    }
     var next = StackRevisions.begun(stack, revision, now);
     var dryRun = rehearse(state, changes, next, request.getRegistryAuthsMap().values(), problems);
+    dryRun.answer().addAllWarnings(kept);
     dryRun.answer().addAllWarnings(draft.warnings());
     dryRun.answer().addAllWarnings(new SharedVolumeAffinity(state).warnings(name, definition));
     var specs = definition.getServicesList().stream().map(StackService::getSpec).toList();
     dryRun.answer().addAllWarnings(TraefikHints.warnings(state, specs));
     if (!DeployerRights.limits(principal)) {
       dryRun.answer().addAllWarnings(OrphanedServices.ofRenamedProject(state, name, specs));
+    }
+    if (stack.getRevisionsCount() == 0) {
+      dryRun.answer().addAllWarnings(OrphanedServices.ofRemovedStack(state, name, specs));
     }
     if (renewed.hasExpiry()) {
       dryRun.answer().setExpiresAt(renewed.getExpiry().getAt());
@@ -163,12 +176,15 @@ public final class StackAdmission {
           : decided(state, renewed, dryRun, List.of());
     }
     stack = renewed;
-    var running =
-        NameAuthors.recorded(
-            state,
-            stack,
-            DefinitionMapper.ofRunning(state, name).setId(ids.apply("running")),
-            false);
+    var rescaled = RollbackDefinition.rescaled(state, stack, () -> ids.apply("rescaled"));
+    if (rescaled != null) {
+      changes.addAll(0, stored(state, rescaled, name, problems));
+      var latest = Stacks.latest(stack).toBuilder().setDefinitionId(rescaled.getId());
+      stack = StackRevisions.withLatest(stack, latest);
+    }
+    var ofOthers = DefinitionMapper.ofRunning(state, name).setId(ids.apply("running"));
+    ofOthers.addAllUntouched(Stacks.members(state, Kinds.SERVICE, name).keySet());
+    var running = NameAuthors.recorded(state, stack, ofOthers, false);
     if (stack.getRevisionsCount() == 0 && running.getServicesCount() > 0 && !dryRun.isNeedless()) {
       changes.addAll(0, stored(state, running, name, problems));
       problems.throwAny();
@@ -232,7 +248,14 @@ public final class StackAdmission {
     }
   }
 
+  /// Decides a rollback that keeps all protections.
   public Decision rollback(ClusterState state, RollbackStackRequest request) throws Rejection {
+    return rollback(state, request, Set.of());
+  }
+
+  /// Decides a rollback that keeps the protections whose types are not dropped.
+  public Decision rollback(ClusterState state, RollbackStackRequest request, Set<LossType> dropped)
+      throws Rejection {
     requireSeen(state, request.getName());
     var stack = StackRevisions.withCompleted(state, StackViews.stack(state, request.getName()));
     requireNotRemoved(state, stack);
@@ -247,22 +270,32 @@ public final class StackAdmission {
       throw Rejection.precondition(
           "stack %s has no earlier successful revision to roll back to", request.getName());
     }
-    var revision = signed(StackRevisions.restoring(state, stack, target));
+    var restored =
+        RollbackDefinition.of(state, stack, target, dropped, () -> ids.apply("definition"));
+    var problems = new StackErrors();
+    var changes =
+        restored.isNew(target)
+            ? stored(state, restored.definition(), request.getName(), problems)
+            : List.<Change>of();
+    var staged = new TrialState(state, now);
+    staged.apply(changes);
+    var revision = signed(StackRevisions.restoring(target, restored));
     var warnings =
         request.getCheckpoint()
-            ? RevertSteps.admit(state, stack, target, revision, now)
+            ? RevertSteps.admit(staged.state(), stack, target, revision, now)
             : RevertSteps.offer(stack, target, now);
     var next = StackRevisions.begun(stack, revision, now);
-    var dryRun = rehearse(state, List.of(), next, List.of(), new StackErrors());
+    var dryRun = rehearse(state, changes, next, List.of(), problems);
+    dryRun.answer().addAllWarnings(restored.notes());
     warnings.stream()
         .filter(warning -> !dryRun.answer().getWarningsList().contains(warning))
         .forEach(dryRun.answer()::addWarnings);
     if (request.getCheckpoint()) {
       dryRun.answer().setCheckpoint(true).setRestores(target.getNumber());
     }
-    return isCurrent(state, stack, Stacks.definition(state, target), revision, dryRun)
+    return isCurrent(state, stack, restored.definition(), revision, dryRun)
         ? unchanged(stack, dryRun)
-        : decided(state, next, dryRun, List.of());
+        : decided(state, next, dryRun, changes);
   }
 
   /// Removes the stack with all that belongs to it, unless something outside uses that.

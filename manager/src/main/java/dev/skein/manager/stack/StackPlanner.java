@@ -4,7 +4,6 @@ import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_DONE;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
 
-import dev.skein.common.text.UserText;
 import dev.skein.common.time.GoDuration;
 import dev.skein.common.time.Times;
 import dev.skein.manager.access.write.DeployerRights;
@@ -15,8 +14,6 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.Wakeup;
-import dev.skein.manager.review.LossNotices;
-import dev.skein.manager.review.Losses;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServicePorts;
@@ -64,8 +61,6 @@ public final class StackPlanner implements Planner {
   /// How long a deployment that has failed waits for the services that are still starting.
   static final Duration OUTCOME_WAIT = Duration.ofSeconds(10);
 
-  private static final int LOSSES_NAMED = 3;
-
   private final IdSource ids;
 
   public StackPlanner(IdSource ids) {
@@ -88,22 +83,14 @@ public final class StackPlanner implements Planner {
       } catch (Rejection refused) {
         trial = new TrialState(state, now);
         var failure = new DeploymentTracker.Failure(refused.getMessage(), "");
-        after = StackRevisions.failed(state, stack, failure, List.of(), now);
+        after = StackRevisions.failed(trial, stack, failure, List.of(), ids);
       }
       if (!trial.changes().isEmpty() || !after.equals(stack)) {
         var isDone = Stacks.latest(after).getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
         var held = HeldRoutes.after(state, trial.state(), stack, isDone);
         after = after.toBuilder().clearHeldRoutes().addAllHeldRoutes(held).build();
-        var losses = DeploymentReview.ofAutomaticRollback(trial, stack, after);
-        if (!losses.isEmpty()) {
-          var rollback = Stacks.latest(after).toBuilder();
-          var told = "; " + UserText.some(Losses.texts(losses), LOSSES_NAMED);
-          after =
-              StackRevisions.withLatest(after, rollback.setMessage(rollback.getMessage() + told));
-        }
         changes.add(ChangeSets.update(Kinds.STACK, after));
         changes.addAll(trial.changes());
-        changes.addAll(LossNotices.recording(state, losses, LossNotices.AUTOMATIC, now));
         // The stack's change causes the next round, in which the other stacks have their turn.
         break;
       }
@@ -114,6 +101,9 @@ public final class StackPlanner implements Planner {
           dirty.stacks() || (stack.getExpiry().getReached() && concerns(dirty, state, stack));
       if (changes.isEmpty() && stack.hasExpiry() && mayGoOn) {
         changes.addAll(ExpiringStacks.step(state, stack, now, wakes));
+      }
+      if (changes.isEmpty() && ManualRecovery.mayFollow(stack) && concerns(dirty, state, stack)) {
+        changes.addAll(ManualRecovery.step(state, stack, ids, now, wakes));
       }
     }
     if (changes.isEmpty()) {
@@ -144,6 +134,7 @@ public final class StackPlanner implements Planner {
     Stacks.KINDS.forEach(kind -> alive.addAll(Stacks.counts(state, kind).keySet()));
     for (var stack : state.objects(Kinds.STACK).values()) {
       stack.getRevisionsList().forEach(revision -> needed.add(revision.getDefinitionId()));
+      needed.add(StackProtections.overlayId(Stacks.latest(stack).getDefinitionId()));
       if (!Stacks.isDeploying(stack)
           && !stack.getExpiry().getVolumes()
           && !alive.contains(stack.getSpec().getName())) {
@@ -210,7 +201,7 @@ public final class StackPlanner implements Planner {
         }
         if (deployment.allAre(STACK_SERVICE_STATE_DONE)) {
           prune();
-          return isIdle() ? StackRevisions.deployed(stack, deployment.statuses()) : stack;
+          return isIdle() ? completed(deployment) : stack;
         }
         if (deployment.hasFailed()) {
           return fail(deployment);
@@ -225,6 +216,19 @@ public final class StackPlanner implements Planner {
         var failure = new DeploymentTracker.Failure(subject + refused.getMessage(), "");
         return failed(failure, deployment.outcome());
       }
+    }
+
+    /// A rollback keeps access control even if that locks everybody out, and then has failed.
+    private Stack completed(DeploymentTracker deployment) {
+      var closed =
+          revision.getRestores() > 0
+              ? RollbackDefinition.closedRoutes(state, stack)
+              : List.<String>of();
+      if (closed.isEmpty()) {
+        return StackRevisions.deployed(stack, deployment.statuses());
+      }
+      var message = "the services are rolled back, but " + String.join(", and ", closed);
+      return failed(new DeploymentTracker.Failure(message, ""), deployment.outcome());
     }
 
     private void wakeAt(@Nullable Instant time) {
@@ -249,7 +253,7 @@ public final class StackPlanner implements Planner {
     }
 
     private Stack failed(DeploymentTracker.Failure failure, DeploymentOutcome outcome) {
-      return StackRevisions.failed(state, stack, failure, outcome.statuses(), now);
+      return StackRevisions.failed(trial, stack, failure, outcome.statuses(), ids);
     }
 
     private Stack handleVolumes() throws Rejection {

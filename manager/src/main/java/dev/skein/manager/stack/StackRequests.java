@@ -11,6 +11,7 @@ import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.ChangeId;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
+import dev.skein.manager.service.protection.Protections;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.access.Principals;
 import dev.skein.model.review.Consent;
@@ -73,7 +74,8 @@ public record StackRequests(
   public DeployStackResponse rollback(RollbackStackRequest request)
       throws StatusException, InterruptedException {
     var admission = admission();
-    Rules rules = state -> PreviewedRollback.decide(admission, state, request);
+    var dropped = Protections.droppedBy(Consent.CURRENT.get());
+    Rules rules = state -> PreviewedRollback.decide(admission, state, request, dropped);
     return carryOut(new ChangeStack(request.getName(), rules), request.getDryRun());
   }
 

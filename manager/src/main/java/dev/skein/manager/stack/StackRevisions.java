@@ -2,6 +2,7 @@ package dev.skein.manager.stack;
 
 import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.stack.state.Stacks;
@@ -15,12 +16,14 @@ import dev.skein.proto.v1.StackServiceState;
 import dev.skein.proto.v1.StackServiceStatus;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
+import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -95,28 +98,17 @@ final class StackRevisions {
         .orElse(null);
   }
 
-  /// A revision that restores `target`, and removes the services that later ones have added.
-  static StackRevision.Builder restoring(ClusterState state, Stack stack, StackRevision target) {
-    var added = new TreeSet<String>();
-    for (var later : stack.getRevisionsList()) {
-      if (later.getNumber() > target.getNumber()) {
-        Stacks.deployed(Stacks.definition(state, later), later)
-            .forEach(service -> added.add(service.getSpec().getName()));
-      }
-    }
-    Stacks.definition(state, target)
-        .getServicesList()
-        .forEach(service -> added.remove(service.getSpec().getName()));
-    added.retainAll(Stacks.members(state, Kinds.SERVICE, stack.getSpec().getName()).keySet());
+  /// A revision that restores `target`.
+  static StackRevision.Builder restoring(StackRevision target, RollbackDefinition restored) {
     var timeout = Times.duration(target.getTimeout());
     return StackRevision.newBuilder()
         .setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYING)
-        .setDefinitionId(target.getDefinitionId())
+        .setDefinitionId(restored.definition().getId())
         .setRestores(target.getNumber())
         .setEdited(target.getEdited())
         .setMessage("rollback to revision " + target.getNumber())
         .setTimeout(Times.proto(timeout.compareTo(TIMEOUT) > 0 ? timeout : TIMEOUT))
-        .addAllRemovals(added)
+        .addAllRemovals(restored.removals())
         .addAllCompleted(target.getCompletedList())
         .setPrune(true)
         .setKeepsJobs(target.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED);
@@ -148,12 +140,14 @@ final class StackRevisions {
   }
 
   /// The stack after its deployment has failed, with the rollback if that was asked for.
+  ///
+  /// @param trial takes the rollback's definition
   static Stack failed(
-      ClusterState state,
+      TrialState trial,
       Stack stack,
       DeploymentTracker.Failure failure,
       List<StackServiceStatus> services,
-      Instant now) {
+      IdSource ids) {
     var revision =
         ended(stack, services)
             .setState(DeploymentState.DEPLOYMENT_STATE_FAILED)
@@ -172,12 +166,24 @@ final class StackRevisions {
           revision.setMessage(
               revision.getMessage() + "; there is no successful revision to roll back to"));
     }
+    var restored = RollbackDefinition.of(trial.state(), stack, good, Set.of(), ids::next);
+    try {
+      if (restored.isNew(good)) {
+        trial.create(Kinds.STACK_DEFINITION, restored.definition());
+      }
+    } catch (Rejection tooLarge) {
+      var reason = "; the rollback can't be stored: " + tooLarge.getMessage();
+      return withLatest(stack, revision.setMessage(revision.getMessage() + reason));
+    }
     revision.setRollbackRevision(revision.getNumber() + 1);
-    var rollback = restoring(state, stack, good).setUser(revision.getUser());
+    var rollback = restoring(good, restored).setUser(revision.getUser());
+    // Nobody gets an answer with warnings, so the history says what is kept.
+    var told = Stream.concat(Stream.of(rollback.getMessage()), restored.notes().stream()).toList();
+    rollback.setMessage(SpecDiff.shortened(String.join("; ", told), MESSAGE_CHARACTERS));
     if (revision.hasDeployer()) {
       rollback.setDeployer(revision.getDeployer());
     }
-    return begun(withLatest(stack, revision), rollback, now);
+    return begun(withLatest(stack, revision), rollback, trial.now());
   }
 
   /// Whether the revision has not got beyond taking or copying a checkpoint.

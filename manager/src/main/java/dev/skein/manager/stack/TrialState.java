@@ -68,7 +68,15 @@ final class TrialState {
 
   /// Refuses an object that the log would not take, since a deployment would retry it for ever.
   <M extends Message> void update(Kind<M> kind, M object) throws Rejection {
-    var change = ChangeSets.update(kind, object);
+    applyIfItFits(ChangeSets.update(kind, object));
+  }
+
+  /// Works like [#update], for a new object.
+  <M extends Message> void create(Kind<M> kind, M object) throws Rejection {
+    applyIfItFits(ChangeSets.create(kind, object));
+  }
+
+  private void applyIfItFits(Change change) throws Rejection {
     var limit = ChangeSets.bytesMax(change) - STAMP_BYTES;
     if (change.getSerializedSize() > limit) {
       throw invalid("its %d bytes exceed the limit of %d", change.getSerializedSize(), limit);

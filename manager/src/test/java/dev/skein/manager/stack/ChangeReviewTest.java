@@ -6,17 +6,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import dev.skein.common.time.Times;
 import dev.skein.manager.review.LossNotices;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.review.Consent;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.EditSecretRequest;
 import dev.skein.proto.v1.EditServiceRequest;
-import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
@@ -82,7 +79,10 @@ class ChangeReviewTest extends ReviewedStack {
     routes("web", "a.test:80");
     mount("web", "data");
     deployed();
-    edit(EditServiceRequest.newBuilder().setRef("web").addAddRoutes("a.test:80,basic-auth=users"));
+    edit(
+        EditServiceRequest.newBuilder()
+            .setRef("web")
+            .addAddRoutes("a.test:80,basic-auth=users,compress"));
     finish();
     var rotated = ByteString.copyFromUtf8("bob:$apr1$salt$" + "b".repeat(22));
     commit(page().edit(EditSecretRequest.newBuilder().setRef("users").setData(rotated).build()));
@@ -91,10 +91,8 @@ class ChangeReviewTest extends ReviewedStack {
 
     assertThat(lossesOfDeployment())
         .containsExactly(
-            "a.test loses its password",
-            "service web loses its standby",
             "secret users gets back a value that was replaced",
-            "service web: this undoes edits that the file lacks: Routes[a.test].BasicAuthSecret");
+            "service web: this undoes edits that the file lacks: Routes[a.test].Compress");
   }
 
   @Test
@@ -214,40 +212,6 @@ class ChangeReviewTest extends ReviewedStack {
         .hasSize(2)
         .doesNotHaveDuplicates();
     assertThat(LossNotices.due(world.state(), world.now().plus(Duration.ofHours(1)))).isEmpty();
-  }
-
-  @Test
-  void theAutomaticRollbackOfAStackNamesTheGuardThatItUndoes() throws Rejection {
-    routes("web", "a.test:80");
-    deployed();
-    routes("web", "a.test:80,basic-auth=users");
-    newVariable(spec("web"));
-    file.setRollbackOnFailure(true).setTimeout(Times.proto(ofSeconds(20)));
-    deploy();
-
-    world.pass(ofSeconds(30));
-
-    assertThat(Stacks.latest(StackViews.stack(world.state(), "shop")).getMessage())
-        .isEqualTo("rollback to revision 1; a.test loses its password");
-  }
-
-  @Test
-  void theAutomaticRollbackOfAServiceNamesTheGuardThatItUndoes() throws Rejection {
-    routes("web", "a.test:80");
-    deployed();
-    carryOut(
-        updating(
-            "web",
-            spec -> {
-              routes(spec, "a.test:80,basic-auth=users");
-              newVariable(spec);
-              spec.getUpdateConfigBuilder().setFailureAction(FailureAction.FAILURE_ACTION_ROLLBACK);
-            }));
-    world.passWorking(ofSeconds(1));
-
-    world.fail(task("web")).settle();
-
-    assertThat(service("web").getUpdateStatus().getMessage()).endsWith("a.test loses its password");
   }
 
   @Test

@@ -16,6 +16,7 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -103,7 +104,9 @@ class OldDefaultsTest extends StackWorld {
 
     assertThat(AssignmentBuilder.full(world.state(), task("web")).getAdvertisedOnly())
         .isEqualTo(isFirst);
-    assertThat(ServiceAdmission.update(world.state(), request.build(), world.now()).warnings())
+    assertThat(
+            ServiceAdmission.update(world.state(), request.build(), Set.of(), world.now())
+                .warnings())
         .hasSize(isFirst ? 1 : 0);
   }
 

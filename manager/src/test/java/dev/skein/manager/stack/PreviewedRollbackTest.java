@@ -8,6 +8,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
+import java.util.Set;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -23,12 +24,12 @@ final class PreviewedRollbackTest extends StackWorld {
 
   private long preview() throws Rejection {
     var request = RollbackStackRequest.newBuilder().setName("shop").setDryRun(true).build();
-    return PreviewedRollback.decide(admission(), world.state(), request).answer().getSeenIndex();
+    return PreviewedRollback.decide(admission(), world.state(), request, Set.of()).answer().getSeenIndex();
   }
 
   private DeployStackResponse confirm(long seen) throws Rejection {
     var request = RollbackStackRequest.newBuilder().setName("shop").setSeenIndex(seen).build();
-    return commit(PreviewedRollback.decide(admission(), world.state(), request));
+    return commit(PreviewedRollback.decide(admission(), world.state(), request, Set.of()));
   }
 
   private void labelByHand(String name) throws Rejection {

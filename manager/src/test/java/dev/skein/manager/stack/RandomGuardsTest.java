@@ -63,9 +63,10 @@ class RandomGuardsTest extends ReviewedStack {
 
   static LongStream seeds() {
     var first = Long.getLong("skein.property.seed", 1);
-    // With these two, a held route hides another one's guard, and a wildcard takes a host's paths.
+    // With the first two, a held route hides another one's guard, and a wildcard takes a host's
+    // paths. With the others, a step must deploy the kept protections as they were reviewed.
     return LongStream.concat(
-        LongStream.of(287, 2135),
+        LongStream.of(287, 2135, 32, 45),
         LongStream.range(first, first + Long.getLong("skein.property.tries", 15)));
   }
 
@@ -142,7 +143,7 @@ class RandomGuardsTest extends ReviewedStack {
         newFile();
         yield deploy().getLossesList();
       }
-      case 3 -> rollBack(0).getLossesList();
+      case 3 -> ofRollback(rollBack(0).getLossesList());
       case 4 -> {
         var route = route(pick(ADDRESSES));
         story.add(route);
@@ -150,12 +151,26 @@ class RandomGuardsTest extends ReviewedStack {
             .getLossesList();
       }
       case 5 -> carryOut(updating(name, spec -> vary(spec, List.of(pick(ADDRESSES))))).losses();
-      case 6 -> carryOut(rollingBack(name)).losses();
+      case 6 -> ofRollback(carryOut(rollingBack(name)).losses());
       default -> {
         var removal = RemoveServiceRequest.newBuilder().setRef(name).build();
         yield carryOut(new Mutation.RemoveService(removal)).losses();
       }
     };
+  }
+
+  private List<Loss> ofRollback(List<Loss> losses) {
+    assertThat(losses)
+        .as("%s after %s", losses, story)
+        .map(Loss::getType)
+        .doesNotContain(
+            LOSS_TYPE_PASSWORD,
+            LOSS_TYPE_LOGIN,
+            LOSS_TYPE_ADDRESS_LIST,
+            LOSS_TYPE_TLS,
+            LOSS_TYPE_STANDBY,
+            LOSS_TYPE_BACKUP);
+    return losses;
   }
 
   private void newFile() {

@@ -76,7 +76,7 @@ public final class ExtensionFields {
 
   /// Docker's client reorders ports, so a port is known by its numbers and protocol. A port that
   /// replaces a port with an address gets that address: `docker stack deploy` drops it from the
-  /// file, and the port must not open to everyone.
+  /// file, and the port must not open to everyone. The same goes for an allow list.
   private static void keepPorts(List<PortConfig> before, List<PortConfig.Builder> given) {
     var gone = new ArrayList<>(before);
     var added = new ArrayList<PortConfig.Builder>();
@@ -89,15 +89,22 @@ public final class ExtensionFields {
                 ? same.get().toBuilder().clearOptions().build()
                 : same.get(),
             port);
-      } else if (port.getHostAddr().isEmpty()) {
+      } else {
         added.add(port);
       }
     }
     for (var port : added) {
       gone.stream()
           .filter(old -> !old.getHostAddr().isEmpty() && sharedNumbers(old, port.build()) > 0)
+          .filter(_ -> port.getHostAddr().isEmpty())
           .findFirst()
           .ifPresent(old -> port.setHostAddr(old.getHostAddr()));
+      gone.stream()
+          .filter(old -> old.getOptions().getAllowCount() > 0)
+          .filter(old -> sharedNumbers(old, port.build()) > 0)
+          .filter(_ -> !port.hasOptions() && !ServicePorts.isHostMode(port.build()))
+          .findFirst()
+          .ifPresent(old -> port.getOptionsBuilder().addAllAllow(old.getOptions().getAllowList()));
     }
   }
 

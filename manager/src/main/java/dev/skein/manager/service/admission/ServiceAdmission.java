@@ -16,6 +16,8 @@ import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.route.admission.RouteRules;
 import dev.skein.manager.route.admission.RouteSecretRules;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.protection.FileRouteLabels;
+import dev.skein.manager.service.protection.Protections;
 import dev.skein.manager.service.state.Canary;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServicePorts;
@@ -40,6 +42,7 @@ import dev.skein.model.task.FileReference;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AutoscaleStatus;
 import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.RemoveServiceRequest;
@@ -111,8 +114,10 @@ public final class ServiceAdmission {
         .with(warnings);
   }
 
+  /// Decides an update, or a rollback that keeps the protections whose types are not dropped.
   public static AdmissionResult update(
-      ClusterState state, UpdateServiceRequest request, Instant now) throws Rejection {
+      ClusterState state, UpdateServiceRequest request, Set<LossType> dropped, Instant now)
+      throws Rejection {
     var service = ObjectLookup.service(state, request.getRef());
     Mutation.requireVersion(
         request.hasVersion(), request.getVersion(), service.getSpecIndex(), service.getVersion());
@@ -139,10 +144,11 @@ public final class ServiceAdmission {
         ServiceNetworkRules.resolved(
             state,
             request.getRollback()
-                ? UpdateStates.previousSpec(service)
+                ? previousSpec(state, service, dropped, warnings)
                 : ContainerRules.withoutEmptySettings(given));
     if (!request.getRollback()) {
       spec = RouteLabels.applied(service.getSpec(), spec, warnings);
+      spec = FileRouteLabels.applied(state, service, spec, request.getKeepBeyondDocker(), warnings);
       spec = VmImageRules.filled(state, service.getSpec(), spec);
     }
     spec = BackupRepositories.filled(state, service.getSpec(), spec);
@@ -167,17 +173,30 @@ public final class ServiceAdmission {
     checkTasks(state, tasks(service.getSpec()), spec);
     SingletonRules.checkDeclaration(state, service, spec);
     var changed =
-        request.getRollback() ? rolledBack(service, spec, now) : updated(state, service, spec, now);
+        request.getRollback()
+            ? rolledBack(state, service, spec, now)
+            : updated(state, service, spec, now);
     var restored =
         request.getRollback() ? NameAuthors.ofDeployers(state, service) : Set.<String>of();
     changed = NameAuthors.recorded(state, changed, restored::contains);
     changed = withAuth(changed, request.getRegistryAuth());
     if (!request.getRollback()) {
       checkRoom(service, changed);
+    } else if (changed.getJobStatus().getWaiting() && !JobRuns.isScheduled(changed)) {
+      warnings.add(
+          "job %1$s does not run again: to run it, use \"skein service update --force %1$s\""
+              .formatted(spec.getName()));
     }
     warnings.addAll(warnings(state, spec));
     warnings.addAll(PortOptionRules.keptAddresses(state, service, given));
     return AdmissionResult.of(service.getId(), ChangeSets.update(changed)).with(warnings);
+  }
+
+  private static ServiceSpec previousSpec(
+      ClusterState state, Service service, Set<LossType> dropped, List<String> warnings) {
+    var kept = Protections.ofRollback(state, service, dropped);
+    warnings.addAll(kept.notes());
+    return kept.spec(service.getSpec().getName());
   }
 
   private static Service withAuth(Service service, RegistryAuth auth) throws Rejection {
@@ -418,15 +437,30 @@ public final class ServiceAdmission {
         .anyMatch(task -> !revisions.isUpToDate(task, state.node(task.getNodeId())));
   }
 
-  private static Service rolledBack(Service service, ServiceSpec spec, Instant now) {
+  private static Service rolledBack(
+      ClusterState state, Service service, ServiceSpec spec, Instant now) {
     var rolledBack = replaced(service, spec, now);
     rolledBack.clearPreviousSpec().clearPreviousSpecVersion();
     if (JobRuns.isJob(service)) {
+      if (!spec.hasSchedule()
+          && rolledBack.getSpecVersion() != service.getSpecVersion()
+          && mayHaveCompletedBefore(state, service)) {
+        rolledBack.getJobStatusBuilder().setWaiting(true);
+      }
       return rolledBack.clearUpdateStatus().build();
     }
     var status = rollbackStarted(ReleasedSentences.MANUAL_ROLLBACK, now);
     status.setMessageCode(UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK);
     return rolledBack.setUpdateStatus(status).build();
+  }
+
+  /// Whether a job may have done the work of its previous spec. Old tasks are not kept for ever.
+  private static boolean mayHaveCompletedBefore(ClusterState state, Service job) {
+    var tasks =
+        state.tasksOfService(job.getId()).stream()
+            .filter(task -> task.getSpecVersion() == job.getPreviousSpecVersion())
+            .toList();
+    return tasks.isEmpty() || tasks.stream().anyMatch(JobRuns::isComplete);
   }
 
   private static UpdateStatus.Builder rollbackStarted(String message, Instant now) {

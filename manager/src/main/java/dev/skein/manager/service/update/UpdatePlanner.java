@@ -11,9 +11,9 @@ import dev.skein.manager.plan.schedule.PlacementOrder;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.SuccessorTrial;
 import dev.skein.manager.plan.schedule.WaitReasons;
-import dev.skein.manager.review.ChangeReview;
-import dev.skein.manager.review.LossNotices;
 import dev.skein.manager.route.state.ClusterRoutes;
+import dev.skein.manager.service.protection.ClosedRoutes;
+import dev.skein.manager.service.protection.Protections;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.DisruptionBudgets;
 import dev.skein.manager.service.state.JobRuns;
@@ -32,19 +32,18 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateCode;
 import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.UpdateStatus;
-import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.SpecRevisions;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /// Replaces tasks that do not run their service's current revision: a limited number at a time, in
 /// the configured order and within the service's [DisruptionBudget]. It watches the replacements,
@@ -333,7 +332,8 @@ public final class UpdatePlanner implements Planner {
     /// Makes the previous spec a new revision. Versions only count up, so that a version's meaning
     /// never changes. A route that another service has taken meanwhile stays with that service.
     private void rollBack(Service service, String cause) {
-      var previous = UpdateStates.previousSpec(service);
+      var kept = Protections.ofRollback(state, service, Set.of());
+      var previous = kept.spec(service.getSpec().getName());
       var taken = new ArrayList<Route>();
       var lost = "";
       for (var route : previous.getRoutesList()) {
@@ -359,14 +359,9 @@ public final class UpdatePlanner implements Planner {
               .clearPreviousSpec()
               .clearPreviousSpecVersion()
               .setSpecVersion(service.getSpecVersion() + 1);
-      // Nobody can be asked, so the message and the channels tell what the rollback takes away.
-      var trial = ChangeSets.of(now, ChangeSets.update(restored.build()));
-      var after = state.apply(state.index() + 1, List.of(trial)).state();
-      var losses = LossNotices.told(ChangeReview.of(state, after));
-      losses.forEach(loss -> status.setMessage(status.getMessage() + "; " + loss.getText()));
+      Stream.concat(kept.notes().stream(), ClosedRoutes.of(state, restored.getSpec()).stream())
+          .forEach(note -> status.setMessage(status.getMessage() + "; " + note));
       plan.update(restored.setUpdateStatus(status).build());
-      LossNotices.recording(state, losses, LossNotices.AUTOMATIC, now)
-          .forEach(change -> plan.update(change.getUpdate().getCluster()));
     }
 
     private String cause(Task failed) {

@@ -10,7 +10,6 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
-import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
 import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.RepositoryHealth;
@@ -170,18 +169,13 @@ public record VolumeProblems(ClusterState state, Instant now) {
       flags.add("--backup-schedule @daily");
     }
     uncovered(name).forEach(mount -> flags.add("--backup-include-add " + mount.target()));
-    var inStack = service != null && !Stacks.owner(Kinds.SERVICE, service).isEmpty();
-    return "Run %s\"skein service update %s %s\".%s"
+    return "Run %s\"skein service update %s %s\"."
         .formatted(
             state.objects(Kinds.REPOSITORY).isEmpty()
                 ? "\"skein volume repository add NAME URL --password-secret SECRET\", then "
                 : "",
             String.join(" ", flags),
-            name,
-            inStack
-                ? " Also set x-skein.backup in the Compose file, or the next deployment undoes"
-                    + " this."
-                : "");
+            name);
   }
 
   private Stream<Problem> repositories() {

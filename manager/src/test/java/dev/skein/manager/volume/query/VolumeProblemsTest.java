@@ -112,12 +112,11 @@ class VolumeProblemsTest {
   }
 
   @Test
-  void theAdviceForAStacksServiceNamesTheComposeFile() {
+  void theAdviceForAStacksServiceNeedsNoChangeOfTheFile() {
     world
         .create(stateful("wiki_web", "docs").putLabels("com.docker.stack.namespace", "wiki"))
         .work();
-    assertThat(missing().getFirst())
-        .contains("@daily wiki_web", "set x-skein.backup in the Compose");
+    assertThat(missing().getFirst()).contains("@daily wiki_web").doesNotContain("Compose");
   }
 
   @Test

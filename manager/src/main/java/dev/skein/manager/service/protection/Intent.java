@@ -1,0 +1,68 @@
+package dev.skein.manager.service.protection;
+
+import dev.skein.manager.route.admission.RouteLabels;
+import dev.skein.manager.route.state.RouteTable;
+import dev.skein.model.route.Routes;
+import dev.skein.proto.v1.LossType;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.ServiceSpec;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/// Says which protections a change is meant to remove: a deployment those that its file had before,
+/// and a rollback those whose types its user has named.
+final class Intent {
+  private final List<ServiceSpec> specs;
+  private final List<RouteTable> tables;
+  private final boolean isRollback;
+  private final Set<LossType> named;
+
+  /// @param replaced the specs of each file that the change replaces
+  Intent(List<List<ServiceSpec>> replaced, boolean isRollback, Set<LossType> named) {
+    this.specs = replaced.stream().flatMap(List::stream).toList();
+    this.tables = replaced.stream().map(Intent::table).toList();
+    this.isRollback = isRollback;
+    this.named = named;
+  }
+
+  private static RouteTable table(List<ServiceSpec> specs) {
+    var table = new RouteTable();
+    specs.forEach(spec -> table.add(RouteLabels.expected(ServiceSpec.getDefaultInstance(), spec)));
+    return table;
+  }
+
+  boolean isRollback() {
+    return isRollback;
+  }
+
+  /// Whether the change is meant to remove a protection of a service.
+  ///
+  /// @param hadIt asked about the service's specs in the replaced files
+  boolean removes(LossType type, String service, Predicate<ServiceSpec> hadIt) {
+    return isRollback
+        ? named.contains(type)
+        : specs.stream().filter(spec -> spec.getName().equals(service)).anyMatch(hadIt);
+  }
+
+  /// Whether the change is meant to remove a protection of an address.
+  ///
+  /// @param hadIt asked about the routes that served the address in the replaced files
+  boolean removesAt(LossType type, String address, Predicate<Route> hadIt) {
+    return isRollback ? named.contains(type) : serving(address).anyMatch(hadIt);
+  }
+
+  /// Whether a replaced file has a route with exactly this address.
+  boolean replacesRoute(String address) {
+    return serving(address).map(Routes::address).anyMatch(address::equals);
+  }
+
+  private Stream<Route> serving(String address) {
+    return tables.stream()
+        .map(table -> table.serving(address))
+        .filter(Objects::nonNull)
+        .map(RouteTable.Entry::route);
+  }
+}

@@ -1,0 +1,147 @@
+package dev.skein.manager.service.protection;
+
+import static dev.skein.proto.v1.LossType.LOSS_TYPE_BACKUP;
+import static dev.skein.proto.v1.LossType.LOSS_TYPE_PUBLIC_PORT;
+import static dev.skein.proto.v1.LossType.LOSS_TYPE_STANDBY;
+
+import dev.skein.manager.route.state.RoutePorts;
+import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.manager.volume.admission.StandbyRules;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
+import dev.skein.manager.volume.state.OutsideMount;
+import dev.skein.model.network.AddressLists;
+import dev.skein.model.network.Ports;
+import dev.skein.proto.v1.BackupConsistency;
+import dev.skein.proto.v1.LossType;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
+import java.util.Comparator;
+import java.util.List;
+import java.util.function.Predicate;
+
+/// The part of [Protections] for the allow lists of a service's ports, its backups and its standby.
+///
+/// @param kept takes the names of what is kept
+record KeptSettings(Service running, Intent intent, List<String> kept) {
+  ServiceSpec addTo(ServiceSpec wanted) {
+    return withStandby(withBackups(withPorts(wanted)));
+  }
+
+  private boolean keeps(LossType type, Predicate<ServiceSpec> hadIt) {
+    return !intent.removes(type, running.getSpec().getName(), hadIt);
+  }
+
+  private ServiceSpec withPorts(ServiceSpec wanted) {
+    var ports = wanted.getEndpointSpec().getPortsList().stream().map(this::limited).toList();
+    if (ports.equals(wanted.getEndpointSpec().getPortsList())) {
+      return wanted;
+    }
+    var spec = wanted.toBuilder();
+    spec.getEndpointSpecBuilder().clearPorts().addAllPorts(ports.stream().distinct().toList());
+    return RoutePorts.assigned(wanted, spec.build());
+  }
+
+  private PortConfig limited(PortConfig port) {
+    var same = withSameTarget(running.getSpec(), port);
+    if (!ServicePorts.isRemote(port)
+        || same.isEmpty()
+        || same.stream().anyMatch(old -> !AddressLists.widens(allow(old), allow(port)))
+        || !keeps(
+            LOSS_TYPE_PUBLIC_PORT,
+            file ->
+                withSameTarget(file, port).stream()
+                    .anyMatch(old -> !allow(old).equals(allow(port))))
+        || (ServicePorts.isHostMode(port) && !intent.isRollback())) {
+      return port;
+    }
+    var old = same.getFirst();
+    kept.add("the allow list of port " + Ports.text(Ports.protocol(port), port.getTargetPort()));
+    // Only the routing mesh can enforce the list.
+    var limited = port.toBuilder();
+    if (ServicePorts.isHostMode(port)) {
+      limited.setPublishMode(old.getPublishMode()).setPublishedPort(old.getPublishedPort());
+    }
+    limited.getOptionsBuilder().clearAllow().addAllAllow(allow(old));
+    return limited.build();
+  }
+
+  /// The port with the same published number comes first.
+  private static List<PortConfig> withSameTarget(ServiceSpec spec, PortConfig port) {
+    return spec.getEndpointSpec().getPortsList().stream()
+        .filter(ServicePorts::isRemote)
+        .filter(each -> each.getTargetPort() == port.getTargetPort())
+        .filter(each -> Ports.protocol(each) == Ports.protocol(port))
+        .sorted(Comparator.comparing(each -> each.getPublishedPort() != port.getPublishedPort()))
+        .toList();
+  }
+
+  private static List<String> allow(PortConfig port) {
+    return port.getOptions().getAllowList();
+  }
+
+  private ServiceSpec withBackups(ServiceSpec wanted) {
+    var present = running.getSpec().getVolumeBackup();
+    var keepsSchedule = !hasSchedule(wanted);
+    if (!hasSchedule(running.getSpec())
+        || (keepsSchedule && !keeps(LOSS_TYPE_BACKUP, KeptSettings::hasSchedule))) {
+      return wanted;
+    }
+    var spec = wanted.toBuilder();
+    if (!wanted.hasVolumeBackup()) {
+      spec.setVolumeBackup(present.toBuilder().clearInclude());
+    }
+    var backup = spec.getVolumeBackupBuilder();
+    if (keepsSchedule) {
+      backup.setSchedule(present.getSchedule()).setTimezone(present.getTimezone());
+    }
+    var mounted = OutsideMount.of(wanted).stream().map(OutsideMount::target).toList();
+    var paths =
+        present.getIncludeList().stream()
+            .filter(path -> !backup.getIncludeList().contains(path))
+            .filter(path -> mounted.contains(OutsideMount.normalized(path)))
+            .filter(_ -> backup.getConsistency() != BackupConsistency.BACKUP_CONSISTENCY_STOP)
+            .filter(path ->
+                keeps(
+                    LOSS_TYPE_BACKUP,
+                    file -> file.getVolumeBackup().getIncludeList().contains(path)))
+            .toList();
+    backup.addAllInclude(paths);
+    if (!VolumeBackupRules.obstacle(spec.build()).isEmpty()) {
+      return wanted;
+    }
+    if (keepsSchedule) {
+      kept.add("its backup schedule");
+    } else {
+      paths.forEach(path -> kept.add("the backups of " + path));
+    }
+    return spec.build();
+  }
+
+  private static boolean hasSchedule(ServiceSpec spec) {
+    return !spec.getVolumeBackup().getSchedule().isEmpty();
+  }
+
+  private ServiceSpec withStandby(ServiceSpec wanted) {
+    var present = running.getSpec().getStandby();
+    if (!running.getSpec().hasStandby() || StandbyRules.obstacle(wanted) != null) {
+      return wanted;
+    }
+    if (!wanted.hasStandby() && keeps(LOSS_TYPE_STANDBY, ServiceSpec::hasStandby)) {
+      kept.add("its standby");
+      return wanted.toBuilder().setStandby(present).build();
+    }
+    if (wanted.hasStandby()
+        && present.getFailover()
+        && !wanted.getStandby().getFailover()
+        && keeps(LOSS_TYPE_STANDBY, file -> file.getStandby().getFailover())) {
+      kept.add("its automatic failover");
+      var standby = wanted.getStandby().toBuilder().setFailover(true);
+      if (present.hasFailoverAfter()) {
+        standby.setFailoverAfter(present.getFailoverAfter());
+      }
+      return wanted.toBuilder().setStandby(standby).build();
+    }
+    return wanted;
+  }
+}

@@ -64,6 +64,7 @@ jobs:
         run: |
           # The condition above ignores case.
           [ "$REF" = refs/heads/main ] || { echo 'Only main is deployed to production.' >&2; exit 1; }
+          # This fails if it would remove a protection, empty a variable or prune a service that has data.
           DOMAIN=$PRODUCTION_DOMAIN skein stack deploy --prune --rollback-on-failure "$PRODUCTION_STACK"
 
       - name: Deploy the preview
@@ -72,7 +73,9 @@ jobs:
           SKEIN_TOKEN: ${{ secrets.SKEIN_PREVIEW_TOKEN }}
         run: |
           export DOMAIN=$PREVIEW_STACK.$PREVIEW_DOMAIN
-          skein stack deploy --prune --expires "$PREVIEW_EXPIRES" --expire-volumes "$PREVIEW_STACK"
+          # The data of a preview is disposable.
+          skein stack deploy --prune --accept-losses prune \
+            --expires "$PREVIEW_EXPIRES" --expire-volumes "$PREVIEW_STACK"
 
       - name: Remove the preview
         if: github.event_name == 'delete'

@@ -105,7 +105,7 @@ record Sabotages(MonthCluster cluster) {
   }
 
   private void dropGuard() throws IOException {
-    cluster.skein("service update --detach --route-add ? ?", ROUTE, WEB);
+    cluster.skein("service update --detach --accept-losses password --route-add ? ?", ROUTE, WEB);
     cluster.hold(Duration.ofSeconds(2));
     cluster.skein("service update --detach --route-add ? ?", ROUTE + GUARD, WEB);
   }

@@ -11,6 +11,7 @@ import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.client.HttpTransport.ResponseHandler;
 import dev.skein.cli.format.Json;
 import dev.skein.model.review.Consent;
+import dev.skein.proto.v1.Loss;
 import java.io.BufferedReader;
 import java.io.Closeable;
 import java.io.IOException;
@@ -25,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// A client for the daemon's API: Docker's Engine API, and Skein's own below `/skein/`. It keeps
@@ -106,6 +108,13 @@ public final class EngineClient implements Closeable, TypedClient {
   /// Lets all further changes cause only the losses that the user accepts.
   public void require(LossConsent given) {
     consent = given;
+  }
+
+  /// Accepts the losses that the command line names.
+  public void accept(Predicate<Loss> isNamed) {
+    if (consent != null) {
+      consent.accept(isNamed);
+    }
   }
 
   /// Notes warnings that the user has accepted, so that nobody asks about them again.

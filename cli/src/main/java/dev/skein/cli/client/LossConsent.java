@@ -1,32 +1,61 @@
 package dev.skein.cli.client;
 
+import dev.skein.model.review.LossTypes;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.api.json.ProtoJson;
+import dev.skein.model.review.Consent;
 import dev.skein.proto.v1.Loss;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /// The losses that a command's user has accepted. The leader refuses a change that would cause
-/// others, and the client then asks the user and repeats the request. Owned by one thread.
+/// others, and the client then consults its flags or the user, and repeats the request. Owned by
+/// one thread.
 public final class LossConsent {
-  /// Decides about losses that the user has not seen yet.
+  /// Decides about losses that the user has not accepted yet.
   @FunctionalInterface
   public interface Question {
-    /// Returns if the user accepts the losses.
-    void ask(List<String> losses) throws IOException;
+    /// Returns true if the user has read and accepted the losses, and false if nobody can be asked.
+    ///
+    /// @throws IOException if the user declines
+    boolean ask(List<String> losses) throws IOException;
   }
 
   private final Question question;
-  private final Set<String> ids = new LinkedHashSet<>(List.of("none"));
+  private final Set<String> ids = new LinkedHashSet<>();
   private final Set<String> told = new LinkedHashSet<>();
+  private Predicate<Loss> byFlags = _ -> false;
 
-  public LossConsent(Question question) {
+  private LossConsent(String word, Question question) {
     this.question = question;
+    ids.add(word);
+  }
+
+  /// Returns a consent that puts every loss to the question, even an advisory one.
+  public static LossConsent asking(Question question) {
+    return new LossConsent("none", question);
+  }
+
+  /// Returns the consent of a script, which accepts advisory losses.
+  public static LossConsent unattended() {
+    return new LossConsent(Consent.ADVISORY, _ -> false);
+  }
+
+  /// Accepts all losses of these types. A leader of release 0.9.0 takes only ids.
+  public LossConsent withTypes(List<String> types) {
+    ids.addAll(types);
+    accept(loss -> types.contains(LossTypes.name(loss.getType())));
+    return this;
+  }
+
+  /// Accepts the losses that the command line names.
+  public void accept(Predicate<Loss> isNamed) {
+    byFlags = byFlags.or(isNamed);
   }
 
   /// Notes warnings that the user has accepted in another question.
@@ -39,20 +68,23 @@ public final class LossConsent {
   }
 
   /// Returns whether the refused request is to be repeated.
-  boolean accepts(JsonArray losses) throws IOException {
-    var news = new ArrayList<String>();
-    var isNew = false;
-    for (var each : losses) {
-      var loss = ProtoJson.fromAnswer(each.getAsJsonObject(), Loss.getDefaultInstance());
-      isNew |= ids.add(loss.getId());
-      if (told.add(loss.getText())) {
-        news.add(loss.getText());
-      }
+  boolean accepts(JsonArray refused) throws IOException {
+    var losses =
+        refused.asList().stream()
+            .map(each -> ProtoJson.fromAnswer(each.getAsJsonObject(), Loss.getDefaultInstance()))
+            .filter(loss -> !ids.contains(loss.getId()))
+            .toList();
+    var open =
+        losses.stream()
+            .filter(loss -> !told.contains(loss.getText()) && !byFlags.test(loss))
+            .toList();
+    var texts = open.stream().map(Loss::getText).toList();
+    if (!open.isEmpty() && question.ask(texts)) {
+      told.addAll(texts);
+    } else if (open.stream().anyMatch(Loss::getNeedsConsent)) {
+      return false;
     }
-    if (!news.isEmpty()) {
-      question.ask(news);
-    }
-    return isNew;
+    return ids.addAll(losses.stream().map(Loss::getId).toList());
   }
 
   /// Removes the warnings of an answer that the user has read.

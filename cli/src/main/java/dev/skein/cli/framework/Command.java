@@ -227,8 +227,8 @@ public sealed interface Command {
     public Leaf calls(int timeoutSeconds, ClientAction action) {
       return does((context, arguments) -> {
         try (EngineClient client = context.client(timeoutSeconds)) {
-          if (flags.contains(Confirmation.STRICT)) {
-            Confirmation.ofLosses(context, arguments, client);
+          if (flags.contains(Confirmation.ACCEPT_LOSSES)) {
+            Confirmation.ofLosses(context, arguments, flags, client);
           }
           return action.run(context, arguments, client);
         }

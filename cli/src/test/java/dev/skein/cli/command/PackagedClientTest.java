@@ -222,6 +222,10 @@ class PackagedClientTest {
     assertThat(removed.out()).containsOnlyOnce("backups end").containsOnlyOnce("[y/N]");
     assertThat(attempts).hasValue(3);
 
+    Result kept = onTerminal(1, "skein stack rm --volumes shop", "n");
+    assertThat(kept.out()).contains("skein volume recover", "[y/N]", "Nothing was changed.");
+    assertThat(count("DELETE /skein/v1/stacks")).isZero();
+
     daemon
         .on("GET /nodes/n1", "{\"ID\":\"n1\",\"Version\":{\"Index\":1},\"Spec\":{}}")
         .on("POST /skein/v1/nodes/n1/preview", "{\"Warnings\":[\"tasks stop\"]}");
@@ -233,6 +237,11 @@ class PackagedClientTest {
     daemon.refuse(UPDATE, 500, "update out of sequence");
     assertThat(onTerminal(0, "skein service rollback -d web", "").code()).isOne();
     assertThat(count(UPDATE)).isEqualTo(2);
+
+    // Here --force replaces the tasks, and is no consent.
+    daemon.on(UPDATE, () -> Answer.json(409, refusal));
+    assertThat(onTerminal(1, "skein service update -d --force web", "n").out())
+        .contains("backups end", "[y/N]", "Nothing was changed.");
   }
 
   @Test

@@ -23,11 +23,15 @@ final class LossRefusal {
       return Optional.empty();
     }
     try {
+      var parsed = Review.parseFrom(review);
+      // Docker's client shows only the message.
+      var message = new StringBuilder(ErrorResponses.message(Status.fromThrowable(failure)));
+      parsed.getLossesList().forEach(loss -> message.append("\n  - ").append(loss.getText()));
       var error =
           ApiError.newBuilder()
-              .setMessage(ErrorResponses.message(Status.fromThrowable(failure)))
+              .setMessage(message.toString())
               .setCode(ApiErrorCode.API_ERROR_CODE_UNACCEPTED_LOSSES)
-              .setReview(Review.parseFrom(review));
+              .setReview(parsed);
       return Optional.of(new Response.Json(409, ProtoJson.toJson(error.build())));
     } catch (InvalidProtocolBufferException _) {
       return Optional.empty();

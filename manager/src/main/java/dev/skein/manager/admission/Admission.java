@@ -121,7 +121,16 @@ public final class Admission {
       return admitted;
     }
     var set = ChangeSet.newBuilder().addAllChanges(admitted.changes()).build();
-    var losses = ChangeReview.of(state, state.apply(state.index() + 1, List.of(set)).state());
+    var after = state.apply(state.index() + 1, List.of(set)).state();
+    // Removals, stops and rollbacks are ways out of an outage, and never need consent.
+    var bringsSpec =
+        mutation instanceof Mutation.CreateService
+            || (mutation instanceof Mutation.UpdateService(var request, _, _)
+                && !request.getRollback());
+    var losses =
+        bringsSpec
+            ? ChangeReview.needingConsent(state, after, Map.of(), List.of())
+            : ChangeReview.of(state, after);
     var warnings = new ArrayList<>(admitted.warnings());
     warnings.addAll(Losses.texts(losses));
     return new AdmissionResult(admitted.id(), admitted.changes(), warnings, losses);

@@ -2,6 +2,8 @@ package dev.skein.manager.review;
 
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.volume.admission.VolumeWarnings;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
 import dev.skein.state.ClusterState;
@@ -15,19 +17,25 @@ import java.util.stream.Stream;
 public final class ChangeReview {
   private ChangeReview() {}
 
-  /// Compares the state before a change with the state after it.
+  /// Compares the state before a change with the state after it. All losses are advisory.
   public static List<Loss> of(ClusterState before, ClusterState after) {
-    return of(before, after, Map.of());
+    return Losses.advisory(needingConsent(before, after, Map.of(), List.of()));
   }
 
-  /// Compares the states around a change that updates its services in a certain order.
+  /// Compares the states around new specs from a user, and marks the losses that need consent.
   ///
   /// @param dependencies the names of the services that each service waits for
-  public static List<Loss> of(
-      ClusterState before, ClusterState after, Map<String, Set<String>> dependencies) {
+  /// @param pruned the names of the services that `--prune` removes
+  public static List<Loss> needingConsent(
+      ClusterState before,
+      ClusterState after,
+      Map<String, Set<String>> dependencies,
+      List<String> pruned) {
     var changed = ChangedService.between(before, after);
     var losses = new ArrayList<>(RouteLosses.of(before, after, changed));
     changed.forEach(service -> losses.addAll(ServiceLosses.of(after, service)));
+    PruneLosses.of(before, after, pruned)
+        .forEach(loss -> losses.add(ConsentLabels.require(loss, changed)));
     losses.addAll(SuccessorLosses.of(after, changed, dependencies));
     losses.addAll(SecretLosses.of(before, after, changed));
     var services = changed.stream().map(ChangedService::is).toList();
@@ -35,6 +43,10 @@ public final class ChangeReview {
             VolumeWarnings.parted(before, after, services).stream(),
             DiskWarnings.between(before, after).stream())
         .forEach(text -> losses.add(Losses.of(LossType.LOSS_TYPE_DATA, "", "%s", text)));
-    return losses.stream().distinct().toList();
+    var distinct = losses.stream().distinct().toList();
+    // A manager of the previous release can't pass on all forms of consent.
+    return FeatureLevels.level(before.cluster()) < Feature.FEATURE_SAFE_DEFAULTS.getNumber()
+        ? Losses.advisory(distinct)
+        : distinct;
   }
 }

@@ -36,15 +36,22 @@ final class RouteLosses {
         continue;
       }
       var lost = was == null ? Set.<LossType>of() : RouteGuards.lost(was.route(), is.route());
-      lost.forEach(type -> losses.add(weakened(type, address, is.route())));
+      var found = new ArrayList<Loss>();
+      lost.forEach(type -> found.add(weakened(type, address, is.route())));
       var service = before.serviceByName(is.service());
       if (service != null && Routes.address(is.route()).equals(address)) {
         bypassed(service, is.route()).stream()
             .filter(type -> !lost.contains(type))
-            .forEach(type -> losses.add(bypass(type, address, is.service())));
+            .forEach(type -> found.add(bypass(type, address, is.service())));
       }
+      var names = List.of(is.service(), was == null ? "" : was.service());
+      found.forEach(loss -> losses.add(ConsentLabels.require(loss, named(changed, names))));
     }
     return losses;
+  }
+
+  private static List<ChangedService> named(List<ChangedService> changed, List<String> names) {
+    return changed.stream().filter(each -> names.contains(each.is().getSpec().getName())).toList();
   }
 
   private static List<Route> held(ClusterState state) {

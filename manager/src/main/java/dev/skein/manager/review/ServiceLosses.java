@@ -31,15 +31,17 @@ import java.util.List;
 /// service names all that ends with it. Pure.
 final class ServiceLosses {
   private final ClusterState after;
+  private final ChangedService changed;
   private final Service service;
   private final ServiceSpec was;
   private final ServiceSpec is;
   private final String name;
   private final List<Loss> losses = new ArrayList<>();
 
-  private ServiceLosses(ClusterState after, ServiceSpec was, Service service) {
+  private ServiceLosses(ClusterState after, ServiceSpec was, ChangedService changed) {
     this.after = after;
-    this.service = service;
+    this.changed = changed;
+    this.service = changed.is();
     this.was = was;
     this.is = service.getSpec();
     this.name = is.getName();
@@ -50,15 +52,20 @@ final class ServiceLosses {
     if (was == null || changed.is().getPendingDelete()) {
       return List.of();
     }
-    var found = new ServiceLosses(after, was.getSpec(), changed.is());
+    var found = new ServiceLosses(after, was.getSpec(), changed);
     found.ports();
     found.standby();
     found.backups();
+    found.variables();
     found.replacement();
     if (was.getDeployment().equals(changed.is().getDeployment())) {
       found.laterSteps();
     }
     return found.losses;
+  }
+
+  private void addNeedingConsent(Loss loss) {
+    losses.add(ConsentLabels.require(loss, List.of(changed)));
   }
 
   /// The review of a deployment has not seen what users change while it runs.
@@ -78,6 +85,8 @@ final class ServiceLosses {
   private void ports() {
     var open =
         was.getEndpointSpec().getPortsList().stream().filter(ServicePorts::isRemote).toList();
+    var restricted =
+        was.getEndpointSpec().getPortsList().stream().filter(ServiceLosses::isRestricted).toList();
     for (var port : is.getEndpointSpec().getPortsList()) {
       var same = open.stream().filter(old -> isSameTarget(old, port)).toList();
       var allow = port.getOptions().getAllowList();
@@ -86,7 +95,9 @@ final class ServiceLosses {
           || (same.isEmpty() && AddressLists.limits(allow))) {
         continue;
       }
-      losses.add(
+      addOpenedPort(
+          restricted.stream()
+              .anyMatch(old -> isSameTarget(old, port) || isSamePublishedPort(old, port)),
           Losses.of(
               LOSS_TYPE_PUBLIC_PORT,
               name,
@@ -98,13 +109,34 @@ final class ServiceLosses {
     }
     if (!Networks.joins(was.getTaskTemplate(), Networks.HOST)
         && Networks.joins(is.getTaskTemplate(), Networks.HOST)) {
-      losses.add(
+      addOpenedPort(
+          !restricted.isEmpty(),
           Losses.of(
               LOSS_TYPE_PUBLIC_PORT,
               name,
               "on the network host, every port of service %s is open on its nodes",
               name));
     }
+  }
+
+  /// Publishing a new port is routine, but lifting a restriction is not.
+  private void addOpenedPort(boolean wasRestricted, Loss loss) {
+    if (wasRestricted) {
+      addNeedingConsent(loss);
+    } else {
+      losses.add(loss);
+    }
+  }
+
+  private static boolean isRestricted(PortConfig port) {
+    return !ServicePorts.isOnAllAddresses(port)
+        || AddressLists.limits(port.getOptions().getAllowList());
+  }
+
+  private static boolean isSamePublishedPort(PortConfig one, PortConfig other) {
+    return one.getPublishedPort() != 0
+        && one.getPublishedPort() == other.getPublishedPort()
+        && Ports.protocol(one) == Ports.protocol(other);
   }
 
   private static boolean isSameTarget(PortConfig one, PortConfig other) {
@@ -119,9 +151,9 @@ final class ServiceLosses {
 
   private void standby() {
     if (was.hasStandby() && !is.hasStandby()) {
-      losses.add(Losses.of(LOSS_TYPE_STANDBY, name, "service %s loses its standby", name));
+      addNeedingConsent(Losses.of(LOSS_TYPE_STANDBY, name, "service %s loses its standby", name));
     } else if (was.getStandby().getFailover() && !is.getStandby().getFailover()) {
-      losses.add(
+      addNeedingConsent(
           Losses.of(LOSS_TYPE_STANDBY, name, "service %s no longer fails over by itself", name));
     }
   }
@@ -132,12 +164,13 @@ final class ServiceLosses {
     if (old.getSchedule().isEmpty()) {
       return;
     } else if (next.getSchedule().isEmpty()) {
-      losses.add(Losses.of(LOSS_TYPE_BACKUP, name, "service %s loses its backup schedule", name));
+      addNeedingConsent(
+          Losses.of(LOSS_TYPE_BACKUP, name, "service %s loses its backup schedule", name));
       return;
     }
     for (var target : old.getIncludeList()) {
       if (!next.getIncludeList().contains(target)) {
-        losses.add(
+        addNeedingConsent(
             Losses.of(
                 LOSS_TYPE_BACKUP,
                 name,
@@ -146,6 +179,12 @@ final class ServiceLosses {
                 target));
       }
     }
+  }
+
+  private void variables() {
+    VariableLosses.of(
+            name, was.getTaskTemplate().getContainerSpec(), is.getTaskTemplate().getContainerSpec())
+        .forEach(this::addNeedingConsent);
   }
 
   private void replacement() {

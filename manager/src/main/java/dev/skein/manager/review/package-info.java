@@ -3,9 +3,10 @@
 /// 1. Admission applies a mutation's changes to a copy of the state, and
 ///    [dev.skein.manager.review.ChangeReview] compares the two states. A deployment is reviewed as
 ///    a whole, in its dry run.
-/// 2. Each loss is a warning of the answer. A request with a [dev.skein.model.review.Consent] is
-///    refused if it would cause a loss that the consent does not name. The commands and the page
-///    then ask their user, and repeat the request.
+/// 2. Each loss is a warning of the answer. A request is refused if it would cause a loss that its
+///    [dev.skein.model.review.Consent] does not cover; by default, that covers the advisory losses.
+///    The commands and the dashboard then consult their flags or their user, and repeat the request
+///    with the ids of the losses. Other clients use [dev.skein.manager.review.ConsentLabels].
 /// 3. [dev.skein.manager.review.LossNotices] commits a lost guard, standby or backup with its
 ///    change, and the notifier tells the channels.
 ///

@@ -24,10 +24,10 @@ public final class Rejection extends StatusException {
   }
 
   /// The change would cause losses that its user has not accepted.
-  public static Rejection unaccepted(List<Loss> losses) {
+  public static Rejection unaccepted(String message, List<Loss> losses) {
     var trailers = new Metadata();
     trailers.put(Consent.REVIEW, Review.newBuilder().addAllLosses(losses).build().toByteArray());
-    return new Rejection("nothing was changed, because the change causes losses", trailers);
+    return new Rejection(message, trailers);
   }
 
   public Status.Code code() {

@@ -45,9 +45,12 @@ final class DeploymentReview {
     for (var running : Stacks.members(before, Kinds.SERVICE, stack.getSpec().getName()).values()) {
       restorePorts(running, after);
     }
-    var losses =
-        new ArrayList<>(ChangeReview.of(before, after.state(), dependencies(after.state(), stack)));
     var isRollback = Stacks.latest(stack).getRestores() > 0;
+    var pruned = isRollback ? List.<String>of() : Stacks.latest(stack).getRemovalsList();
+    var found =
+        ChangeReview.needingConsent(
+            before, after.state(), dependencies(after.state(), stack), pruned);
+    var losses = new ArrayList<>(isRollback ? Losses.advisory(found) : found);
     for (var running : Stacks.members(before, Kinds.SERVICE, stack.getSpec().getName()).values()) {
       var was = running.getSpec();
       var next = after.state().serviceByName(was.getName());

@@ -201,7 +201,11 @@ public record StackRequests(
     }
     var decision = change.on(state);
     // A client that tries its request before a build learns of the losses before that build.
-    Losses.requireAccepted(Consent.CURRENT.get(), decision.answer().getLossesList());
+    // A preview has no consent, and gets the losses as warnings.
+    var consent = Consent.CURRENT.get();
+    if (consent != null || !dryRun) {
+      Losses.requireAccepted(consent, decision.answer().getLossesList());
+    }
     if (dryRun || decision.changes().isEmpty()) {
       return decision.answer();
     }

@@ -183,7 +183,7 @@ class ChangeReviewTest extends ReviewedStack {
     var losses = review(updating("web", spec -> routes(spec, "a.test:80"))).losses();
     var lossIds = losses.stream().map(Loss::getId).toList();
 
-    Losses.requireAccepted(null, losses);
+    assertThatThrownBy(() -> Losses.requireAccepted(null, losses)).isInstanceOf(Rejection.class);
     Losses.requireAccepted(Consent.parse(String.join(",", lossIds)), losses);
     assertThatThrownBy(() -> Losses.requireAccepted(Consent.parse(lossIds.getFirst()), losses))
         .hasMessageStartingWith("nothing was changed");

@@ -223,9 +223,11 @@ class ProjectDataTest extends StackWorld {
 
     file.setPrune(true);
     assertThat(deployed().getWarningsList())
-        .singleElement()
-        .asString()
-        .startsWith("service old: its data stays in the volume archive on node ");
+        .satisfiesExactly(
+            loss -> assertThat(loss).startsWith("--prune removes service old, which has data"),
+            hint ->
+                assertThat(hint)
+                    .startsWith("service old: its data stays in the volume archive on node "));
     assertThat(world.state().serviceByName("old")).isNull();
     assertThat(nodes("debug")).hasSize(1);
   }
@@ -241,7 +243,8 @@ class ProjectDataTest extends StackWorld {
     mount("pg", "data");
     replicas("pg", 2);
     file.setPrune(true);
-    assertThat(deployed().getWarningsList()).isEmpty();
+    assertThat(deployed().getWarningsList())
+        .containsExactly("--prune removes service db, which has data in the volume data");
     assertThat(nodes("pg")).containsExactly("b", "a");
   }
 

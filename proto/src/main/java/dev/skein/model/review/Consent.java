@@ -1,5 +1,6 @@
 package dev.skein.model.review;
 
+import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Loss;
 import io.grpc.Context;
 import io.grpc.Metadata;
@@ -7,13 +8,19 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/// The losses that a request may cause. A request without a consent may cause all of them, and gets
-/// them as warnings.
+/// The losses that a request may cause. It gets them as warnings.
 public record Consent(Set<String> lossIds) {
-  /// The HTTP header of a consent: the ids with commas between them, or any other word for none.
+  /// The HTTP header of a consent: ids and types with commas between them, or any other word for
+  /// none.
   public static final String HEADER = "Skein-Accept-Losses";
 
-  /// The same in a call to the leader.
+  /// The word in the header that accepts all advisory losses.
+  public static final String ADVISORY = "advisory";
+
+  /// The consent of a request without the header.
+  public static final Consent DEFAULT = new Consent(Set.of(ADVISORY));
+
+  /// The header in a call to the leader.
   public static final Metadata.Key<String> KEY =
       Metadata.Key.of("skein-accept-losses", Metadata.ASCII_STRING_MARSHALLER);
 
@@ -29,7 +36,17 @@ public record Consent(Set<String> lossIds) {
     return new Consent(Set.copyOf(Stream.of(text.split(",", -1)).map(String::strip).toList()));
   }
 
+  /// Whether the request may cause the loss only if the consent has its id or its type.
+  public boolean mustName(Loss loss) {
+    return loss.getNeedsConsent() || !lossIds.contains(ADVISORY);
+  }
+
   public boolean covers(List<Loss> losses) {
-    return losses.stream().map(Loss::getId).allMatch(lossIds::contains);
+    return losses.stream().allMatch(loss -> lossIds.contains(loss.getId()) || names(loss.getType()));
+  }
+
+  /// Whether it accepts all losses of the type. A rollback then drops such protections.
+  public boolean names(LossType type) {
+    return lossIds.contains(LossTypes.name(type));
   }
 }

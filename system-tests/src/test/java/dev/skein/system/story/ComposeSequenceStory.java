@@ -173,7 +173,7 @@ abstract class ComposeSequenceStory extends ContainerLabStory {
         """
             .formatted(stack, name, image, ++version, outer);
     var file = write("compose.yaml", text);
-    user.ok("stack", "deploy", "--prune", "-c", file.toString());
+    user.ok("stack", "deploy", "--prune", "--accept-losses", "prune", "-c", file.toString());
 
     var tracked = new ArrayList<String>();
     for (var path : git("ls-files src")) {

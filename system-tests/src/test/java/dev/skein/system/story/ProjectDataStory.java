@@ -103,13 +103,15 @@ abstract class ProjectDataStory extends ContainerLabStory {
   @Order(3)
   @ReleaseOnly(cheaper = "ProjectDataTest")
   void aServiceFindsAVolumeMadeByHandAndItsSuccessorFindsTheData() throws Exception {
-    skein("stack deploy --prune -c ? keep", file("old", "d", "data:/db"));
+    skein("stack deploy --prune --accept-losses prune -c ? keep", file("old", "d", "data:/db"));
     assertThat(skein("service ps --format {{.Node}} keep_old")).isEqualTo("w1");
 
     var renamed = file("new", "e", "data:/db");
     assertThat(manager.run("stack", "deploy", "-c", renamed, "keep").err())
         .contains("keep_old is no longer in the file", "--prune");
-    skein("stack deploy --prune -c ? keep", renamed);
+    assertThat(manager.run("stack", "deploy", "--prune", "-c", renamed, "keep").failed().err())
+        .contains("removes service keep_old, which has data", "--accept-losses prune");
+    skein("stack deploy --prune --accept-losses prune -c ? keep", renamed);
     awaitRows("keep_new", "de");
     skein("stack rollback keep");
     awaitRows("keep_old", "ded");
@@ -144,7 +146,7 @@ abstract class ProjectDataStory extends ContainerLabStory {
   @Order(4)
   @ReleaseOnly(cheaper = "StackCheckpointTest")
   void aRollbackWithTheCheckpointUndoesAMigration() throws Exception {
-    skein("stack deploy --prune -c ? keep", versioned("1"));
+    skein("stack deploy --prune --accept-losses prune -c ? keep", versioned("1"));
     skein("stack deploy --checkpoint -c ? keep", versioned("2"));
     awaitRows("keep_app", "2:12");
     assertThat(skein("stack history keep")).containsPattern(" until 20");

@@ -12,6 +12,8 @@ import dev.skein.testcluster.Command;
 import dev.skein.testcluster.Launcher;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentLinkedQueue;
@@ -19,6 +21,7 @@ import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
+import org.junit.jupiter.api.io.TempDir;
 
 /// No protection ends in silence, and what is open is visible (docs/reference/review.md).
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -41,6 +44,10 @@ abstract class ReviewStory {
     var refused = cli.run(words(dropping + " --strict"));
     assertThat(refused.code()).isEqualTo(1);
     assertThat(refused.err()).contains("site.localhost loses its address list", "Nothing was");
+    assertThat(cli.fails(words(dropping + " --force")))
+        .contains("site.localhost loses its address list", "--accept-losses address-list")
+        .contains("skein.accept-losses=address-list");
+    assertThat(cli.fails(words(dropping + " --accept-losses password"))).contains("address-list");
     cli.ok(words("service update --strict --route-set site.localhost,compress site"));
     assertThat(status("site.localhost", HTTP)).isEqualTo("403");
 
@@ -57,7 +64,8 @@ abstract class ReviewStory {
     hook.start();
     try {
       cli.ok("alert", "channel", "add", "hook", "http://127.0.0.1:" + hook.getAddress().getPort());
-      assertThat(cli.run(words(dropping)).ok().err()).contains("loses its address list");
+      assertThat(cli.run(words(dropping + " --accept-losses address-list")).ok().err())
+          .contains("loses its address list");
       Await.soon(
           "the channel is told",
           () -> assertThat(messages).anyMatch(it -> it.contains("protection-removed/site.")));
@@ -115,6 +123,44 @@ abstract class ReviewStory {
     }
     assertThat(cli.ok(words("audit --format json"))).containsPattern("exec.start.*Port=80");
     cli.ok(words("service rm site wiki"));
+  }
+
+  @Test
+  @Order(5)
+  void aDeploymentWithoutItsVariablesIsRefused(@TempDir Path directory) throws Exception {
+    var text =
+        """
+        name: vars
+        services:
+          app:
+            command: [sleep, "1000"]
+            environment: {KEY: "${SECRET_KEY}"}
+            deploy: {replicas: 0}
+            x-skein: {runtime: process}
+        """;
+    var file = Files.writeString(directory.resolve("compose.yaml"), text).toString();
+    var variables = Files.writeString(directory.resolve(".env"), "SECRET_KEY=hunter2");
+    var inspect = words("service inspect --format ? vars_app", "{{json .Spec.TaskTemplate}}");
+    cli.ok(words("stack deploy -c ?", file));
+    Files.delete(variables);
+
+    assertThat(cli.fails(words("stack deploy -c ?", file)))
+        .contains("the variable KEY of service vars_app", "--accept-losses empty-variable")
+        .doesNotContain("hunter2");
+    assertThat(cli.run(words("stack diff -c ?", file)).ok().err()).contains("becomes empty");
+    assertThat(cli.ok(inspect)).contains("KEY=hunter2");
+
+    cli.ok(words("stack deploy --accept-losses empty-variable -c ?", file));
+    assertThat(cli.ok(inspect)).contains("\"KEY=\"");
+    cli.ok(words("service update -d --env-add KEY=again vars_app"));
+    var labelled =
+        text.replace("replicas: 0", "replicas: 0, labels: [skein.accept-losses=empty-variable]");
+    Files.writeString(Path.of(file), labelled);
+    cli.ok(words("stack deploy -c ?", file));
+    cli.ok(words("service update -d --env-add KEY=again vars_app"));
+    assertThat(cli.fails(words("stack deploy -c ?", file))).contains("skein.accept-losses.2=");
+    cli.ok(words("service update -d --env-add KEY= vars_app"));
+    cli.ok(words("stack rm vars"));
   }
 
   private void create(String name, String route) {

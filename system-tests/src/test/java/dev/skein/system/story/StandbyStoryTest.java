@@ -113,10 +113,14 @@ final class StandbyStoryTest {
   }
 
   private static void deploy(String standby) throws IOException {
+    deploy("stack deploy", standby);
+  }
+
+  private static void deploy(String command, String standby) throws IOException {
     var text =
         FILE.replace("IMAGE", lab.sandbox().orElseThrow().image()).replace("STANDBY", standby);
     var file = Files.writeString(directory.resolve("compose.yaml"), text);
-    skein("stack deploy -c ? shop", file.toString());
+    skein(command + " -c ? shop", file.toString());
   }
 
   private static void awaitOutput(String command, String pattern) throws Exception {
@@ -180,7 +184,7 @@ final class StandbyStoryTest {
   void aRoundThatWouldFreezeForTooLongIsAbandonedAndReported() throws Exception {
     var task = skein("service ps -q shop_db");
 
-    deploy("{every: 1s, freeze_limit: 1ms}");
+    deploy("stack deploy --accept-losses standby", "{every: 1s, freeze_limit: 1ms}");
 
     awaitOutput("volume jobs", "old; round .*abandoned");
     awaitOutput("alert ls", "standby-behind/[^/ ]+/" + VOLUME);

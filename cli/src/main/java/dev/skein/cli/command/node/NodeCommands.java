@@ -96,7 +96,7 @@ public final class NodeCommands {
       throws IOException {
     RequestTarget query =
         RequestTarget.of("/nodes", Json.text(node, "ID")).path("/update").version(node);
-    ServiceUpdateCommand.postAfterPreview(context, arguments, client, query, spec);
+    ServiceUpdateCommand.postAfterPreview(context, client, query, spec, arguments.is("force"));
   }
 
   static Leaf update() {

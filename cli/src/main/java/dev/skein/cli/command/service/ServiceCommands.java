@@ -87,7 +87,7 @@ public final class ServiceCommands {
 
   static Leaf rm() {
     return Leaf.of("[OPTIONS] SERVICE [SERVICE...]", "Remove services and stop their tasks.")
-        .flags(Confirmation.STRICT)
+        .flags(Confirmation.STRICT, Confirmation.ACCEPT_LOSSES)
         .naming(Naming.SERVICES)
         .examples("skein service rm web")
         .simpleChange()

@@ -9,6 +9,7 @@ import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.progress.ServiceProgress;
@@ -28,6 +29,7 @@ final class ServiceCreateCommand {
                 + " machines (VMs) that boot from the disk in IMAGE.")
         .flags(ServiceFlags.create())
         .flags(ImagePinning.FLAGS)
+        .flags(Confirmation.ACCEPT_LOSSES)
         .flagGroups(ServiceFlags.groups())
         .optionsFirst()
         .examples(

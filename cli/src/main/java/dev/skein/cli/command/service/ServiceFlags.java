@@ -56,7 +56,9 @@ public final class ServiceFlags {
   /// The headings in the help of both commands. Every flag belongs to exactly one group.
   static List<FlagGroup> groups() {
     return List.of(
-        new FlagGroup("General options", "name process vm mode replicas label detach quiet strict"),
+        new FlagGroup(
+            "General options",
+            "name process vm mode replicas label detach quiet strict accept-losses"),
         new FlagGroup("Image options", "image with-registry-auth resolve-image no-resolve-image"),
         new FlagGroup(
             "Command and environment options",

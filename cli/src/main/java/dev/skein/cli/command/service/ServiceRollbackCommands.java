@@ -29,7 +29,11 @@ final class ServiceRollbackCommands {
             "[OPTIONS] SERVICE",
             "Roll back a service to its previous specification, and wait until its tasks"
                 + " are replaced.")
-        .flags(ServiceFlags.DETACH, ServiceFlags.QUIET, Confirmation.STRICT)
+        .flags(
+            ServiceFlags.DETACH,
+            ServiceFlags.QUIET,
+            Confirmation.STRICT,
+            Confirmation.ACCEPT_LOSSES)
         .naming(Naming.SERVICES)
         .examples("skein service rollback web", "skein service rollback --detach web")
         .simpleChange()

@@ -28,7 +28,7 @@ final class ServiceScaleCommand {
             "[OPTIONS] SERVICE=REPLICAS [SERVICE=REPLICAS...]",
             "Scale replicated services and wait until their tasks are running. For a"
                 + " replicated job, set the number of tasks that must complete.")
-        .flags(ServiceFlags.DETACH, Confirmation.STRICT)
+        .flags(ServiceFlags.DETACH, Confirmation.STRICT, Confirmation.ACCEPT_LOSSES)
         .naming(Naming.SERVICES)
         .examples("skein service scale web=5", "skein service scale --detach web=5 api=3")
         .simpleChange()

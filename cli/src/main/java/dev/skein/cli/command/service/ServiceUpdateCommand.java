@@ -30,7 +30,7 @@ public final class ServiceUpdateCommand {
                 + " service, COMMAND replaces the current command and arguments.")
         .flags(ServiceFlags.update())
         .flags(ImagePinning.FLAGS)
-        .flags(RouteFlags.SET, Confirmation.STRICT)
+        .flags(RouteFlags.SET, Confirmation.STRICT, Confirmation.ACCEPT_LOSSES)
         .flagGroups(ServiceFlags.groups())
         .naming(Naming.SERVICES)
         .examples(
@@ -56,7 +56,7 @@ public final class ServiceUpdateCommand {
     }
     boolean rollback = arguments.is("rollback");
     if (rollback) {
-      arguments.warnOfOthers("rollback", "detach", "quiet", "strict");
+      arguments.warnOfOthers("rollback", "detach", "quiet", "strict", "accept-losses");
       if (!command.isEmpty()) {
         arguments.warn("a new command has no effect with --rollback");
       }
@@ -67,13 +67,16 @@ public final class ServiceUpdateCommand {
             : client.change(() -> {
               JsonObject read = ServiceCommands.require(client, name);
               JsonObject spec = Json.make(read, "Spec");
+              client.accept(new NamedRemovals(arguments, spec.deepCopy(), spec)::names);
               NetworkFlags.remove(spec, arguments, client);
               String before = ImagePinning.image(spec);
               edit(context, spec, arguments, command);
               ImagePinning.apply(context, arguments, client, spec, before);
               SecretAndConfigFlags.apply(spec, arguments, client);
               if (mayCostData(spec, arguments)) {
-                postAfterPreview(context, arguments, client, query(read), spec);
+                // Here --force replaces the tasks, and skips no prompt. With --strict, the leader's
+                // refusal comes in place of one.
+                postAfterPreview(context, client, query(read), spec, arguments.is("strict"));
               } else {
                 post(context, client, read, spec, false);
               }
@@ -133,19 +136,18 @@ public final class ServiceUpdateCommand {
     }
   }
 
-  /// Updates a node or a service, after [Confirmation#warnFirst] with what the leader says to that
+  /// Updates a node or a service, after [Confirmation#confirm] with what the leader says to that
   /// update.
   public static void postAfterPreview(
       CommandContext context,
-      Arguments arguments,
       EngineClient client,
       RequestTarget update,
-      JsonObject spec)
+      JsonObject spec,
+      boolean skipsPrompt)
       throws IOException {
     String preview = "/skein/v1" + update.toString().replaceFirst("/update\\?.*", "/preview");
     List<String> told = Json.texts(client.post(preview, spec), "Warnings");
-    Confirmation.warnFirst(context, arguments, told);
-    if (!arguments.is("strict")) {
+    if (Confirmation.confirm(context, told, skipsPrompt)) {
       client.told(told);
     }
     Json.texts(client.post(update.toString(), spec), "Warnings").stream()

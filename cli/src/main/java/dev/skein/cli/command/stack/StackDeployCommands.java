@@ -77,7 +77,7 @@ final class StackDeployCommands {
                 .byDefault(CHECKPOINT_DAYS + "d"),
             Flag.duration("timeout", "Maximum time to wait for the stack to become healthy")
                 .byDefault("10m"))
-        .flags(Confirmation.STRICT)
+        .flags(Confirmation.STRICT, Confirmation.ACCEPT_LOSSES)
         .flags(DeploymentProgress.FLAGS)
         .examples(
             "skein stack deploy",

@@ -75,7 +75,8 @@ final class StackHistoryCommands {
                 "Also revert volumes to the checkpoint taken before the target revision was"
                     + " replaced"),
             Confirmation.FORCE,
-            Confirmation.STRICT)
+            Confirmation.STRICT,
+            Confirmation.ACCEPT_LOSSES)
         .flags(BindConflictCheck.FLAG)
         .flags(DeploymentProgress.FLAGS)
         .naming(StackLookup.NAMING)

@@ -24,6 +24,11 @@ import java.util.concurrent.TimeUnit;
 final class StackRemoveCommand {
   private static final long WAIT_NANOS = 100_000_000;
 
+  private static final String VOLUMES_WARNING =
+      "this also removes the volumes of %s, on all nodes. For one day, \"skein volume ls"
+          + " --cluster\" lists their old copies, and \"skein volume recover VOLUME VOLUME\" brings"
+          + " one back";
+
   private StackRemoveCommand() {}
 
   static Leaf leaf() {
@@ -35,7 +40,9 @@ final class StackRemoveCommand {
         .flags(
             Flag.bool("detach", 'd', "Do not wait for the tasks to stop"),
             Flag.bool("volumes", "Also remove volumes, retaining copies for one day"),
-            Confirmation.STRICT)
+            Confirmation.FORCE,
+            Confirmation.STRICT,
+            Confirmation.ACCEPT_LOSSES)
         .naming(StackLookup.NAMING)
         .examples("skein stack rm shop")
         .calls(StackRemoveCommand::run);
@@ -44,6 +51,10 @@ final class StackRemoveCommand {
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var volumes = arguments.is("volumes");
+    if (volumes && !arguments.is("force") && Confirmation.canAsk(context)) {
+      var stacks = UserText.oneLine(String.join(", ", arguments.positional()));
+      Confirmation.warnFirst(context, arguments, List.of(VOLUMES_WARNING.formatted(stacks)));
+    }
     var removed = new ArrayList<String>();
     var code =
         ForEachArgument.run(

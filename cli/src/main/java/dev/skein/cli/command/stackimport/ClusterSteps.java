@@ -21,6 +21,7 @@ import dev.skein.cli.image.UserCache;
 import dev.skein.cli.progress.Poller;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.review.LossTypes;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.DeploymentState;
@@ -212,6 +213,8 @@ record ClusterSteps(
   /// Returns false if the user has ended the wait, while the deployment goes on.
   boolean deploy(ProjectFolder folder, String timeout) throws IOException {
     var words = new ArrayList<>(List.of("--timeout", timeout));
+    // The user has confirmed the import, and a refusal would come after the source has stopped.
+    words.add("--accept-losses=" + String.join(",", LossTypes.names()));
     words.addAll(folder.arguments());
     var code =
         Subcommand.run(context.unattended(context.out(), context.err()), stacks, "deploy", words);

@@ -108,13 +108,8 @@ public final class Protections {
   /// Returns the types of protection that a rollback with this consent drops: those that it names.
   public static Set<LossType> droppedBy(@Nullable Consent consent) {
     return Stream.of(LossType.values())
-        .filter(type -> consent != null && names(consent, type))
+        .filter(type -> consent != null && consent.names(type))
         .collect(Collectors.toSet());
-  }
-
-  private static boolean names(Consent consent, LossType type) {
-    var word = LetterCase.lower(type.name().replace("LOSS_TYPE_", "")).replace('_', '-');
-    return consent.lossIds().contains(word);
   }
 
   /// Returns the wanted spec of this name, with the protections that it keeps.

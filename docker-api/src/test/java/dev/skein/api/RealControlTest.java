@@ -18,7 +18,9 @@ import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Event;
+import dev.skein.proto.v1.ImagesGrpc;
 import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -27,6 +29,8 @@ import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
 import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.RegistryRequest;
+import dev.skein.proto.v1.ResolvedImage;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
@@ -41,6 +45,9 @@ import io.grpc.ServerCallHandler;
 import io.grpc.ServerInterceptor;
 import io.grpc.ServerInterceptors;
 import io.grpc.Status;
+import io.grpc.inprocess.InProcessChannelBuilder;
+import io.grpc.inprocess.InProcessServerBuilder;
+import io.grpc.stub.StreamObserver;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.SecureRandom;
@@ -321,6 +328,59 @@ class RealControlTest {
           .contains(back)
           .doesNotContain(front);
     }
+  }
+
+  private static final class RegistryIsDown extends ImagesGrpc.ImagesImplBase {
+    @Override
+    public void resolve(RegistryRequest request, StreamObserver<ResolvedImage> caller) {
+      caller.onError(Status.UNKNOWN.withDescription("connection refused").asException());
+    }
+  }
+
+  @Test
+  void aServiceKeepsItsDigestOnlyIfTheLookupOfItsTagFails() throws Exception {
+    var name = InProcessServerBuilder.generateName();
+    var images = InProcessServerBuilder.forName(name).addService(new RegistryIsDown()).build();
+    images.start();
+    var local = InProcessChannelBuilder.forName(name).build();
+    api.node.local = local;
+    try {
+      updateWhileTheRegistryIsDown();
+    } finally {
+      api.node.local = null;
+      local.shutdownNow();
+      images.shutdownNow();
+    }
+  }
+
+  /// Docker's client sends a tag that it can't look up without a digest.
+  private void updateWhileTheRegistryIsDown() throws Exception {
+    var pinned = "app:1@sha256:" + "a".repeat(64);
+    var id = docker.ok("service", "create", "-d", "--no-resolve-image", "--name=web", pinned);
+
+    var kept = docker.run("service", "update", "-d", "--image=app:1", "--env-add=A=1", "web");
+    assertThat(container(id).getImage()).isEqualTo(pinned);
+    assertThat(container(id).getEnvList()).containsExactly("A=1");
+    assertThat(kept.err()).contains("web keeps sha256:aaa", "connection refused");
+
+    try (var client = api.connect()) {
+      var change = "/skein/v1/services/web/change";
+      assertThat(client.request("POST", change, "{\"Image\": \"app:1\"}").body())
+          .contains("web keeps sha256:aaa");
+    }
+    assertThat(container(id).getImage()).isEqualTo(pinned);
+
+    var sent = "app:1@sha256:" + "b".repeat(64);
+    docker.ok("service", "update", "-d", "--image=" + sent, "web");
+    assertThat(container(id).getImage()).isEqualTo(sent);
+
+    docker.ok("service", "update", "-d", "--no-resolve-image", "--image=app:1", "web");
+    assertThat(container(id).getImage()).isEqualTo("app:1");
+  }
+
+  private ContainerSpec container(String service) {
+    var spec = requireNonNull(store.state().service(service)).getSpec();
+    return spec.getTaskTemplate().getContainerSpec();
   }
 
   /// Prometheus joins a service's virtual IPs with its ports, and a task's ports with its node.

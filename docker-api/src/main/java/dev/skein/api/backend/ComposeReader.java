@@ -7,9 +7,9 @@ import dev.skein.proto.v1.PastedCompose;
 import dev.skein.proto.v1.PastedText;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StoredImage;
+import dev.skein.proto.v1.VolumeClaim;
 import java.time.Instant;
 import java.util.List;
-import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -32,15 +32,16 @@ public interface ComposeReader {
   /// @param saved what was last pasted, including the values of secrets; empty if there is none
   /// @param secrets all versions of the stack's secrets, with their data
   /// @param isStored whether the cluster has an image of this name
-  /// @param lookUp finds an image's digest and platforms with the caller's rights, or warns
-  /// @param digestCall prepares a lookup with the same rights for another thread
+  /// @param lookUp prepares a call that finds an image's digest and platforms with the caller's
+  ///   rights, for another thread
+  /// @param claims the volume claims of all nodes
   record Target(
       String stack,
       List<ServiceSpec> running,
       PastedText saved,
       List<Config> secrets,
       Predicate<String> isStored,
-      Function<String, Optional<StoredImage>> lookUp,
-      Function<String, Callable<String>> digestCall,
+      Function<String, Callable<StoredImage>> lookUp,
+      List<VolumeClaim> claims,
       Instant now) {}
 }

@@ -31,6 +31,7 @@ import dev.skein.api.endpoint.image.ClusterImageEndpoints;
 import dev.skein.api.endpoint.image.ClusterImageIngest;
 import dev.skein.api.endpoint.image.ImageEndpoints;
 import dev.skein.api.endpoint.image.OutdatedImageEndpoints;
+import dev.skein.api.endpoint.image.RecentLookupFailures;
 import dev.skein.api.endpoint.image.RegistryEndpoints;
 import dev.skein.api.endpoint.network.NetworkEndpoints;
 import dev.skein.api.endpoint.problem.ProblemEndpoints;
@@ -102,7 +103,8 @@ public final class OperationTable {
     table.addAll(new BackupEndpoints(client, node, clock).operations());
     table.addAll(new NodeEndpoints(client, node).operations());
     table.addAll(new NetworkEndpoints(client, node, containers, clock).operations());
-    table.addAll(new ServiceEndpoints(client, node, names).operations());
+    var failedLookups = new RecentLookupFailures(clock);
+    table.addAll(new ServiceEndpoints(client, node, names, failedLookups).operations());
     table.addAll(new ConvergenceEndpoints(client).operations());
     table.addAll(new StackEndpoints(client).operations());
     table.addAll(new RouteEndpoints(client).operations());
@@ -112,7 +114,7 @@ public final class OperationTable {
     table.addAll(new ImageEndpoints(node, images, clock).operations());
     table.addAll(new ClusterImageEndpoints(images).operations());
     table.addAll(new OutdatedImageEndpoints(client).operations());
-    var registry = new RegistryEndpoints(node, images);
+    var registry = new RegistryEndpoints(node, images, failedLookups);
     table.addAll(registry.operations());
     table.addAll(new DashboardViewEndpoints(client).operations());
     table.addAll(new SpecPatchEndpoints(client, registry).operations());

@@ -2,6 +2,7 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.image.ImageName;
+import dev.skein.model.image.PullPolicy;
 import dev.skein.model.task.FileReference;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Service;
@@ -90,7 +91,8 @@ final class DefinitionMapper {
   }
 
   /// Returns the spec with the running image and its platforms, if that is the same image. A name
-  /// without a digest means the running digest of its tag.
+  /// without a digest means the running digest of its tag, unless the service stops using
+  /// registries.
   static ServiceSpec withRunningImage(ServiceSpec spec, Service running) {
     var task = running.getSpec().getTaskTemplate();
     var present = task.getContainerSpec().getImage();
@@ -100,8 +102,9 @@ final class DefinitionMapper {
     }
     var was = ImageName.parse(present);
     var is = ImageName.parse(wanted);
+    var leavesRegistry = PullPolicy.isNever(spec.getTaskTemplate()) && !PullPolicy.isNever(task);
     if (!(is.digest().isEmpty()
-        ? was.withDigest("").equals(is)
+        ? was.withDigest("").equals(is) && !leavesRegistry
         : was.canonical().equals(is.canonical()))) {
       return spec;
     }

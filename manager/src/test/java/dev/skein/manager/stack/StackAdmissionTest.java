@@ -136,6 +136,18 @@ class StackAdmissionTest extends StackWorld {
   }
 
   @Test
+  void anImageThatIsNeverPulledLosesTheDigestOfTheRegistry() throws Exception {
+    spec("web").getTaskTemplateBuilder().clearRuntime();
+    container("web").setImage("web:1" + DIGEST);
+    deployed();
+    container("web").setImage("web:1").putLabels("skein.pull-policy", "never");
+
+    assertThat(dryRun().answer().getChanges(0).getFieldsList())
+        .extracting(FieldChange::getAfter)
+        .contains("web:1");
+  }
+
+  @Test
   void anAutoscaledServiceKeepsItsCount() throws Exception {
     spec("web").getAutoscaleBuilder().setMax(9).setTargetCpu(50);
     deployed();

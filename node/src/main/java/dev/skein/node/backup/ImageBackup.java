@@ -4,6 +4,7 @@ import dev.skein.host.file.BlobStore;
 import dev.skein.host.file.FileTree;
 import dev.skein.manager.image.state.ImageReferences;
 import dev.skein.model.image.ImageName;
+import dev.skein.model.image.PullPolicy;
 import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Image;
@@ -99,6 +100,12 @@ final class ImageBackup {
   private void saveBase(
       Service service, ImageName name, ClusterState state, Map<String, Image.Builder> bases)
       throws IOException, InterruptedException {
+    if (PullPolicy.isNever(service.getSpec().getTaskTemplate())) {
+      problems.add(
+          "image %s: it has pull_policy: never; store it in the cluster with \"skein image push\""
+              .formatted(name.familiar()));
+      return;
+    }
     String digest;
     try {
       digest = name.digest().isEmpty() ? sources.resolve(service, name) : name.digest();

@@ -82,8 +82,7 @@ class ImageStoryTest {
   }
 
   private static String pinned() {
-    return manager.ok(
-        "service", "inspect", "-f", "{{.Spec.TaskTemplate.ContainerSpec.Image}}", "app");
+    return imageOf("app");
   }
 
   private static String tasks(String format) {
@@ -486,6 +485,60 @@ class ImageStoryTest {
 
   @Test
   @Order(11)
+  void aStackFollowsLatestExceptUnderDataOrWithoutPulls() throws Exception {
+    manager.ok("login", "-u", "skein", "-p", PrivateRegistry.PASSWORD, registry.host());
+    var latest = push("latest", "first");
+    var file = home.resolve("tags.yaml");
+    var stack =
+        """
+        x-base: &base {image: '%s', network_mode: host}
+        services:
+          web: {<<: *base}
+          db: {<<: *base, volumes: ['data:/data'], %s}
+        volumes: {data: {}}
+        """;
+    Files.writeString(file, stack.formatted(latest, ""));
+    String[] deploy = {"stack", "deploy", "--with-registry-auth", "-c", file.toString(), "tags"};
+    manager.ok(deploy);
+    var first = imageOf("tags_web");
+    assertThat(manager.ok(deploy)).doesNotContain("update service");
+
+    push("latest", "second");
+    assertThat(manager.fails(deploy)).contains("tags_db", "--pull always", "--pull missing");
+    assertThat(imageOf("tags_web")).isEqualTo(first);
+    Files.writeString(file, stack.formatted(latest, "pull_policy: missing"));
+    manager.ok(deploy);
+    var second = imageOf("tags_web");
+    assertThat(second).startsWith(latest + "@").isNotEqualTo(first);
+    assertThat(imageOf("tags_db")).isEqualTo(first);
+
+    // Without the login, every lookup fails.
+    push("latest", "third");
+    assertThat(manager.run("stack", "deploy", "-c", file.toString(), "tags").ok().err())
+        .contains("tags_web keeps");
+    assertThat(manager.fails("service", "update", "--image", latest, "tags_web"))
+        .contains("Nothing was changed");
+    docker("m1", "service", "update", "-d", "--image", latest, "tags_web");
+    assertThat(imageOf("tags_web")).isEqualTo(second);
+    manager.ok("stack", "rollback", "tags");
+    assertThat(imageOf("tags_web")).isEqualTo(first);
+
+    Files.writeString(
+        file,
+        "services: {own: {image: '%s', network_mode: host, restart: 'no', pull_policy: never}}"
+            .formatted(push("unpulled", "fourth")));
+    assertThat(manager.fails(deploy)).contains("its pull policy is never");
+    assertThat(registry.log()).doesNotContain("GET /v2/team/app/manifests/unpulled");
+    manager.ok("stack", "rm", "--volumes", "tags");
+  }
+
+  private static String imageOf(String service) {
+    return manager.ok(
+        "service", "inspect", "-f", "{{.Spec.TaskTemplate.ContainerSpec.Image}}", service);
+  }
+
+  @Test
+  @Order(12)
   @ReleaseOnly(cheaper = "CopiedTransferTest")
   void aDeadNodesTasksStartOnANewNodeWithoutTheRegistry() throws Exception {
     var layer = Layers.random(home.resolve("kept"), 1 << 20, new Random(2));

@@ -44,6 +44,13 @@ public interface TaskRuntime extends AutoCloseable {
   /// @param progress receives progress messages now and then, on any thread
   Fetched fetch(String taskId, List<String> images, Consumer<String> progress) throws IOException;
 
+  /// As [#fetch], but asks no registry for the task's own image. A runtime with images overrides
+  /// it.
+  default Fetched fetchWithoutPull(String taskId, List<String> images, Consumer<String> progress)
+      throws IOException {
+    return fetch(taskId, images, progress);
+  }
+
   /// A task whose image is here.
   interface Fetched {
     /// Checks that the task can run here, and makes its files.

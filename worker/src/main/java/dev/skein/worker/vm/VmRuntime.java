@@ -146,6 +146,14 @@ public final class VmRuntime implements TaskRuntime {
     return new FetchedVm(lifecycle, store, volumes, images.fetch(taskId, names, progress), node);
   }
 
+  @Override
+  public FetchedVm fetchWithoutPull(String taskId, List<String> names, Consumer<String> progress)
+      throws IOException {
+    var node = support(true);
+    var image = images.fetchWithoutPull(taskId, names, progress);
+    return new FetchedVm(lifecycle, store, volumes, image, node);
+  }
+
   /// A started VM, which may be arriving. Throws [NoSuchFileException] for an unknown task.
   public RunningVm vm(String taskId) throws NoSuchFileException {
     return table.vm(taskId);

@@ -7,12 +7,17 @@ import dev.skein.cli.client.RegistryLoginStore;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
+import dev.skein.cli.image.ClusterImageLookup;
 import dev.skein.cli.value.TemplateRuntime;
+import dev.skein.model.image.FailedLookup;
 import dev.skein.model.image.ImageName;
+import dev.skein.model.image.PullPolicy;
 import java.io.IOException;
 import java.util.List;
+import java.util.Set;
 
 /// Pins a service's image to the digest that its tag has now, and sends the user's login along.
 final class ImagePinning {
@@ -29,6 +34,11 @@ final class ImagePinning {
           Flag.bool("no-resolve-image", "Same as --resolve-image never"));
 
   private static final String IMAGE = "TaskTemplate.ContainerSpec.Image";
+  private static final String PLACEMENT = "TaskTemplate.Placement";
+
+  /// An update with no other options than these is meant to deploy a tag's new image.
+  private static final Set<String> PULL_OPTIONS =
+      Set.of("image", "force", "with-registry-auth", "detach", "quiet", "strict", "accept-losses");
 
   private ImagePinning() {}
 
@@ -36,8 +46,8 @@ final class ImagePinning {
     return Json.text(spec, IMAGE);
   }
 
-  /// Changes the spec as the options say. If the registry does not tell the digest, warns and
-  /// leaves the tag.
+  /// Changes the spec as the options say. If the lookup fails, the service keeps the digest that it
+  /// has for the same tag, or else gets the tag alone.
   ///
   /// @param before the service's image so far; "" for a new service
   static void apply(
@@ -60,14 +70,22 @@ final class ImagePinning {
     boolean given = before.isEmpty() || arguments.has("image");
     if (when.equals("changed") && isSame(image, before)) {
       Json.set(spec, IMAGE, before);
+    } else if (given && (when.equals("never") || isOnlyOnNodes(client, spec, image))) {
+      Json.object(spec, PLACEMENT).remove("Platforms");
     } else if (given) {
-      Json.object(spec, "TaskTemplate.Placement").remove("Platforms");
-      if (!when.equals("never")) {
-        pin(context, client, spec, image);
-      }
-    } else if (when.equals("always")) {
-      pin(context, client, spec, tagged(image));
+      pin(context, arguments, client, spec, image, before);
+    } else if (when.equals("always") && !isOnlyOnNodes(client, spec, tagged(image))) {
+      pin(context, arguments, client, spec, tagged(image), before);
     }
+  }
+
+  /// Whether no registry may be asked for the image, and the cluster does not have it either.
+  private static boolean isOnlyOnNodes(EngineClient client, JsonObject spec, String image)
+      throws IOException {
+    var labels = Json.pairs(spec, "TaskTemplate.ContainerSpec.Labels");
+    return labels.contains(PullPolicy.LABEL + "=" + PullPolicy.NEVER)
+        && (image.contains("@")
+            || ClusterImageLookup.find(client, List.of(image), List.of()).getImagesCount() == 0);
   }
 
   private static String when(Arguments arguments) {
@@ -98,19 +116,36 @@ final class ImagePinning {
   }
 
   private static void pin(
-      CommandContext context, EngineClient client, JsonObject spec, String image)
+      CommandContext context,
+      Arguments arguments,
+      EngineClient client,
+      JsonObject spec,
+      String image,
+      String before)
       throws IOException {
     JsonObject found;
     try {
       found = client.object("/distribution/" + image + "/json");
     } catch (ApiException e) {
+      var failure = new FailedLookup(image, String.valueOf(e.getMessage()));
+      if (FailedLookup.isTagOf(image, before)) {
+        String kept = failure.keeps(Json.text(spec, "Name"), before);
+        if (when(arguments).equals("always") || arguments.otherThan(PULL_OPTIONS) == null) {
+          throw new FailureException(
+              kept
+                  + ". Nothing was changed; to update without a lookup, use --resolve-image"
+                  + " changed");
+        }
+        context.printError("WARNING: " + kept);
+        Json.set(spec, IMAGE, before);
+        return;
+      }
+      if (!image(spec).equals(before)) {
+        Json.object(spec, PLACEMENT).remove("Platforms");
+      }
       // The request that follows tells if this node is in no swarm.
       if (e.status() != 503) {
-        context.printError(
-            "WARNING: the digest of "
-                + image
-                + " could not be looked up, so nodes may run different versions of it: "
-                + e.getMessage());
+        context.printError("WARNING: " + failure.warning());
       }
       return;
     }
@@ -118,6 +153,6 @@ final class ImagePinning {
         spec,
         IMAGE,
         ImageName.parse(image).withDigest(Json.text(found, "Descriptor.digest")).familiar());
-    Json.make(spec, "TaskTemplate.Placement").add("Platforms", Json.array(found, "Platforms"));
+    Json.make(spec, PLACEMENT).add("Platforms", Json.array(found, "Platforms"));
   }
 }

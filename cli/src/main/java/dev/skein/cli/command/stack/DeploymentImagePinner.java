@@ -3,23 +3,26 @@ package dev.skein.cli.command.stack;
 import static dev.skein.cli.command.stack.DigestKeepPolicy.image;
 
 import com.google.gson.JsonObject;
-import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RegistryLoginStore;
 import dev.skein.cli.compose.convert.ConvertedStack;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.image.BindImage;
 import dev.skein.cli.image.BuildSpec;
 import dev.skein.cli.image.ClusterImageLookup;
 import dev.skein.cli.image.ImagePublisher;
 import dev.skein.cli.image.NodePlatforms;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
-import dev.skein.model.service.RuntimeKind;
+import dev.skein.model.image.PullPolicy;
+import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskImages;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.Distribution;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
@@ -27,20 +30,18 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StackService;
 import dev.skein.proto.v1.StoredImage;
 import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.VolumeClaim;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
+import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 
 /// Pins the images of a deployment to digests: those that it builds, those that hold its shipped
@@ -67,8 +68,6 @@ final class DeploymentImagePinner {
               "never"),
           Flag.bool("with-registry-auth", "Pass your registry credentials to the services"));
 
-  private static final int LOOKUPS_AT_ONCE = 8;
-
   private final CommandContext context;
   private final Arguments arguments;
   private final EngineClient client;
@@ -82,12 +81,13 @@ final class DeploymentImagePinner {
 
   private final Map<String, JsonObject> logins = new HashMap<>();
 
-  /// The digests that services keep, by their names.
-  private final Map<String, StoredImage> keptPins = new HashMap<>();
+  /// The digests of the images that the project does not build, by the names of their services.
+  private final Map<String, StoredImage> servicePins = new HashMap<>();
 
+  private final List<MovedTagCheck.Kept> unchecked = new ArrayList<>();
   private final Map<String, Duration> periods;
   private DigestKeepPolicy kept;
-  private @Nullable NodePlatforms nodes;
+  private @Nullable List<Node> nodes;
 
   DeploymentImagePinner(
       CommandContext context,
@@ -100,7 +100,7 @@ final class DeploymentImagePinner {
     this.client = client;
     this.request = request;
     this.periods = conversion.pullPeriods();
-    this.kept = new DigestKeepPolicy(List.of(), periods, context.now());
+    this.kept = new DigestKeepPolicy(List.of(), periods, null, context.now());
     this.publisher = new ImagePublisher(context, client, arguments.is("quiet"));
     var used = new HashSet<String>();
     for (var spec : deployed()) {
@@ -121,19 +121,25 @@ final class DeploymentImagePinner {
         .toList();
   }
 
-  /// Looks up the images that the project does not build. An image that can't be looked up keeps
-  /// its tag, with a warning.
+  /// Chooses the digests of the images that the project does not build.
+  ///
+  /// @throws FailureException if the deployment must not begin
   void resolve() throws IOException {
-    var names = new TreeSet<String>();
-    for (var spec : deployed()) {
-      var task = spec.getTaskTemplate();
-      // The leader says what is wrong with a name.
-      if (RuntimeKind.of(task).hasImage()
-          && ImageName.isValid(task.getContainerSpec().getImage())) {
-        names.add(task.getContainerSpec().getImage());
-      }
-    }
-    builds.forEach(build -> names.remove(build.tags().getFirst()));
+    resolve("policy");
+  }
+
+  /// As [#resolve()], but keeps the deployed digests unless a flag says otherwise.
+  void resolveAsDeployed() throws IOException {
+    resolve("missing");
+  }
+
+  private void resolve(String byDefault) throws IOException {
+    var built = builds.stream().map(build -> build.tags().getFirst()).toList();
+    var services =
+        deployed().stream()
+            .filter(spec -> ServiceDigests.hasImage(spec) && !built.contains(image(spec)))
+            .toList();
+    var names = new TreeSet<>(services.stream().map(DigestKeepPolicy::image).toList());
     if (arguments.is("with-registry-auth")) {
       var store = new RegistryLoginStore(context.environment());
       for (var host :
@@ -141,85 +147,75 @@ final class DeploymentImagePinner {
         logins.put(host, store.get(host));
       }
     }
-    var when = arguments.text("resolve-image", arguments.text("pull", "policy"));
-    if (when.equals("never")) {
-      names.clear();
-    } else if (!names.isEmpty()) {
-      keep(names, when);
+    var hasLocal = services.stream().anyMatch(spec -> PullPolicy.isNever(spec.getTaskTemplate()));
+    if (hasLocal) {
+      requireUpgradedNodes();
     }
-    lookUp(names);
-    context.err().flush();
-  }
-
-  /// Leaves only the names that some service has to look up. A tag of the cluster's own is always
-  /// looked up, which needs no registry.
-  private void keep(Set<String> names, String when) throws IOException {
-    var running =
-        StackLookup.services(client, request.getName()).stream().map(Service::getSpec).toList();
-    kept = new DigestKeepPolicy(running, periods, context.now());
-    if (when.equals("always") || running.isEmpty()) {
+    var when = arguments.text("resolve-image", arguments.text("pull", byDefault));
+    if (when.equals("never") || services.isEmpty()) {
       return;
     }
-    var rule =
-        when.equals("policy") ? kept : new DigestKeepPolicy(running, Map.of(), context.now());
-    var stored = ClusterImageLookup.find(client, names, List.of());
-    var pushed =
-        stored.getImagesList().stream()
-            .flatMap(each -> each.getTagsList().stream())
-            .map(ImageName::parse)
-            .toList();
-    var needed = new HashSet<String>();
-    for (var spec : deployed()) {
-      var isPulled = names.contains(image(spec)) && !pushed.contains(ImageName.parse(image(spec)));
-      var source = isPulled ? rule.source(spec) : null;
-      if (source == null) {
-        needed.add(image(spec));
-      } else {
-        keptPins.put(spec.getName(), pinOf(source));
-      }
+    var running =
+        StackLookup.services(client, request.getName()).stream().map(Service::getSpec).toList();
+    var override =
+        switch (when) {
+          case "policy" -> null;
+          case "always" -> Duration.ZERO;
+          default -> ConvertedStack.FOREVER;
+        };
+    kept = new DigestKeepPolicy(running, periods, override, context.now());
+    // Where every name is looked up, it makes no difference which ones the cluster has.
+    var looksUpAll = !hasLocal && (running.isEmpty() || when.equals("always"));
+    var stored = looksUpAll ? List.<ImageName>of() : clusterImages(names);
+    var digests =
+        new ServiceDigests(kept, name -> stored.contains(ImageName.parse(name)), this::claims);
+    digests.choose(services, open -> TagLookups.run(open, this::lookUp, context::printError));
+    if (!digests.refusals().isEmpty()) {
+      throw new FailureException(String.join("\n", digests.refusals()));
     }
-    names.retainAll(needed);
+    digests.warnings().forEach(context::warn);
+    context.err().flush();
+    unchecked.addAll(digests.unchecked());
+    servicePins.putAll(digests.pins());
+    // A mount of a service's image gets the same digest.
+    for (var spec : services) {
+      pins.computeIfAbsent(image(spec), _ -> servicePins.get(spec.getName()));
+    }
   }
 
-  /// Starts to look up the tags whose digests [#resolve] has kept.
+  /// A node of the previous release would pull the image, and as the leader would let others.
+  private void requireUpgradedNodes() throws IOException {
+    for (var node : listNodes()) {
+      if (node.hasDescription()
+          && !NodeStates.isDown(node)
+          && FeatureLevels.level(node) < Feature.FEATURE_SAFE_DEFAULTS.getNumber()) {
+        throw new FailureException(
+            ("node %s runs a release that ignores pull_policy: never. Upgrade the cluster with"
+                    + " \"skein swarm upgrade\", or set pull_policy: missing to allow pulls")
+                .formatted(node.getDescription().getHostname()));
+      }
+    }
+  }
+
+  private List<ImageName> clusterImages(Set<String> names) throws IOException {
+    return ClusterImageLookup.find(client, names, List.of()).getImagesList().stream()
+        .flatMap(each -> each.getTagsList().stream())
+        .map(ImageName::parse)
+        .toList();
+  }
+
+  private List<VolumeClaim> claims() throws IOException {
+    return listNodes().stream().flatMap(node -> node.getVolumeClaimsList().stream()).toList();
+  }
+
+  /// Starts to look up the tags whose digests [#resolve()] has kept without a lookup.
   MovedTagCheck checkKeptTags() {
-    var all = new ArrayList<MovedTagCheck.Kept>();
-    for (var spec : deployed()) {
-      var pin = keptPins.get(spec.getName());
-      if (pin != null) {
-        all.add(new MovedTagCheck.Kept(spec.getName(), image(spec), pin.getDigest()));
-      }
-    }
-    return new MovedTagCheck(
-        all,
-        tag -> {
-          var own = context.client();
-          return () -> lookUp(own, tag).getDigest();
-        });
+    return new MovedTagCheck(unchecked, this::lookUp);
   }
 
-  /// The digest and the platforms with which a service runs.
-  static StoredImage pinOf(ServiceSpec running) {
-    return digest(ImageName.parse(image(running)).digest()).toBuilder()
-        .addAllPlatforms(running.getTaskTemplate().getPlacement().getPlatformsList())
-        .build();
-  }
-
-  private void lookUp(Set<String> names) throws IOException {
-    var threads =
-        Executors.newFixedThreadPool(LOOKUPS_AT_ONCE, Thread.ofPlatform().daemon().factory());
-    try {
-      var answers = new LinkedHashMap<String, Future<StoredImage>>();
-      for (var name : names) {
-        var own = context.client();
-        answers.put(name, threads.submit(() -> lookUp(own, name)));
-      }
-      for (var answer : answers.entrySet()) {
-        await(answer.getKey(), answer.getValue());
-      }
-    } finally {
-      threads.shutdownNow();
-    }
+  private Callable<StoredImage> lookUp(String name) {
+    var own = context.client();
+    return () -> lookUp(own, name);
   }
 
   private StoredImage lookUp(EngineClient own, String name) throws IOException {
@@ -237,24 +233,6 @@ final class DeploymentImagePinner {
             .setOs(platform.getOs());
       }
       return image.build();
-    }
-  }
-
-  private void await(String name, Future<StoredImage> answer) throws IOException {
-    try {
-      pins.put(name, answer.get());
-    } catch (ExecutionException e) {
-      if (!(e.getCause() instanceof ApiException refusal)) {
-        throw e.getCause() instanceof IOException cause ? cause : new IOException(e.getCause());
-      }
-      // The request that follows tells if this node is in no swarm.
-      if (refusal.status() != 503) {
-        context.warn(
-            "the digest of %s could not be looked up: %s".formatted(name, refusal.getMessage()));
-      }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw new InterruptedIOException();
     }
   }
 
@@ -318,7 +296,7 @@ final class DeploymentImagePinner {
       pins.put(builds.get(i).tags().getFirst(), built.get(i));
     }
     for (var spec : deployed()) {
-      var image = keptPins.getOrDefault(spec.getName(), pins.getOrDefault(image(spec), digest("")));
+      var image = Objects.requireNonNullElse(pinOf(spec), digest(""));
       var placement = spec.getTaskTemplate().getPlacement();
       if (image.getPlatformsCount() + placement.getPlatformsCount() > 0) {
         nodes()
@@ -340,8 +318,12 @@ final class DeploymentImagePinner {
   }
 
   private NodePlatforms nodes() throws IOException {
+    return new NodePlatforms(listNodes());
+  }
+
+  private List<Node> listNodes() throws IOException {
     if (nodes == null) {
-      nodes = new NodePlatforms(client.list("/nodes", Node.getDefaultInstance()));
+      nodes = client.list("/nodes", Node.getDefaultInstance());
     }
     return nodes;
   }
@@ -360,8 +342,7 @@ final class DeploymentImagePinner {
       var task = service.getSpecBuilder().getTaskTemplateBuilder();
       var container = task.getContainerSpecBuilder();
       var wanted = service.getSpec();
-      var own = keptPins.getOrDefault(wanted.getName(), pins.get(container.getImage()));
-      pin(task, own);
+      pin(task, pinOf(wanted));
       kept.stamp(wanted, service.getSpecBuilder());
       for (var mount : container.getMountsBuilderList()) {
         if (mount.getType() == MountType.MOUNT_TYPE_IMAGE) {
@@ -379,6 +360,12 @@ final class DeploymentImagePinner {
       }
     });
     return pinned;
+  }
+
+  /// A service that is never pulled doesn't take the digest that a registry gave for another one.
+  private @Nullable StoredImage pinOf(ServiceSpec spec) {
+    var shared = PullPolicy.isNever(spec.getTaskTemplate()) ? null : pins.get(image(spec));
+    return servicePins.getOrDefault(spec.getName(), shared);
   }
 
   /// Gives a task an image's digest, and its platforms unless the task names some.

@@ -1,5 +1,6 @@
 package dev.skein.cli.command.stack;
 
+import dev.skein.proto.v1.StoredImage;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -34,7 +35,7 @@ final class MovedTagCheck implements AutoCloseable {
   /// Starts the lookups.
   ///
   /// @param lookUp prepares the call that finds a tag's digest; another thread makes the call
-  MovedTagCheck(List<Kept> kept, Function<String, Callable<String>> lookUp) {
+  MovedTagCheck(List<Kept> kept, Function<String, Callable<StoredImage>> lookUp) {
     // An image that names its digest follows no tag.
     this.kept = kept.stream().filter(each -> !each.tag().contains("@")).toList();
     for (var tag : this.kept.stream().map(Kept::tag).distinct().toList()) {
@@ -44,9 +45,9 @@ final class MovedTagCheck implements AutoCloseable {
   }
 
   /// Empty if the lookup fails, which is usual for a cluster that is offline or has no login.
-  private static String digest(Callable<String> call) {
+  private static String digest(Callable<StoredImage> call) {
     try {
-      return call.call();
+      return call.call().getDigest();
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       return "";

@@ -3,19 +3,15 @@ package dev.skein.cli.command.stack;
 import dev.skein.api.backend.ComposeReader;
 import dev.skein.cli.compose.convert.ConvertedStack;
 import dev.skein.cli.compose.model.Diagnostics;
-import dev.skein.model.image.ImageName;
-import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.ComposeResult;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.PastedCompose;
 import dev.skein.proto.v1.PastedText;
 import dev.skein.proto.v1.StackContent;
-import dev.skein.proto.v1.StoredImage;
+import dev.skein.proto.v1.StackService;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Optional;
 
 /// The daemon's [ComposeReader]: `skein stack deploy` for a project of two texts.
 public final class PastedProject implements ComposeReader {
@@ -50,7 +46,7 @@ public final class PastedProject implements ComposeReader {
               : new ReopenedProject(given, PastedSource.of(target, target.saved()), problems)
                   .restore(converted);
       if (converted != null && problems.errors().isEmpty()) {
-        request.setContent(pinned(converted.stack(), target, unchanged));
+        request.setContent(pinned(converted.stack(), target, unchanged, result));
         request.setDefaultsLevel(ConvertedStack.DEFAULTS_LEVEL);
         for (var key : converted.project().inactive()) {
           request.addInactive(ConvertedStack.serviceName(target.stack(), key));
@@ -71,36 +67,37 @@ public final class PastedProject implements ComposeReader {
     result.addAllWarnings(ComposeFlags.shown(problems.warnings()));
     // The user reads the warnings beside the difference, before confirming it.
     if (!pasted.hasShown()) {
-      try (var tags = new MovedTagCheck(unchanged, target.digestCall())) {
+      try (var tags = new MovedTagCheck(unchanged, target.lookUp())) {
         result.addAllWarnings(tags.warnings());
       }
     }
     return request.build();
   }
 
-  /// A service keeps its digest as in the command, unless the cluster has an image with that tag.
+  /// Pins the services' images as the command does.
   ///
-  /// @param unchanged takes the services that keep their digests
+  /// @param unchanged takes the services that keep their digests without a lookup
   private static StackContent pinned(
-      ConvertedStack conversion, ComposeReader.Target target, List<MovedTagCheck.Kept> unchanged) {
-    var kept = new DigestKeepPolicy(target.running(), conversion.pullPeriods(), target.now());
-    var found = new HashMap<String, Optional<StoredImage>>();
+      ConvertedStack conversion,
+      ComposeReader.Target target,
+      List<MovedTagCheck.Kept> unchanged,
+      ComposeResult.Builder result)
+      throws IOException {
+    var kept = new DigestKeepPolicy(target.running(), conversion.pullPeriods(), null, target.now());
+    var digests = new ServiceDigests(kept, target.isStored(), target::claims);
+    digests.choose(
+        conversion.content().getServicesList().stream()
+            .map(StackService::getSpec)
+            .filter(ServiceDigests::hasImage)
+            .toList(),
+        names -> TagLookups.run(names, target.lookUp(), _ -> {}));
+    result.addAllErrors(digests.refusals()).addAllWarnings(digests.warnings());
+    unchanged.addAll(digests.unchecked());
     var content = conversion.content().toBuilder();
     for (var service : content.getServicesBuilderList()) {
       var wanted = service.getSpec();
-      var name = DigestKeepPolicy.image(wanted);
-      if (RuntimeKind.of(wanted.getTaskTemplate()).hasImage() && ImageName.isValid(name)) {
-        var source = target.isStored().test(name) ? null : kept.source(wanted);
-        if (source != null) {
-          var digest = DeploymentImagePinner.pinOf(source).getDigest();
-          unchanged.add(new MovedTagCheck.Kept(wanted.getName(), name, digest));
-        }
-        DeploymentImagePinner.pin(
-            service.getSpecBuilder().getTaskTemplateBuilder(),
-            source == null
-                ? found.computeIfAbsent(name, target.lookUp()).orElse(null)
-                : DeploymentImagePinner.pinOf(source));
-      }
+      DeploymentImagePinner.pin(
+          service.getSpecBuilder().getTaskTemplateBuilder(), digests.pins().get(wanted.getName()));
       kept.stamp(wanted, service.getSpecBuilder());
     }
     return content.build();

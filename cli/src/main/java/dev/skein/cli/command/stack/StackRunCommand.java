@@ -145,7 +145,6 @@ final class StackRunCommand {
         ComposeFlags.options(context, arguments, target.stack(), List.of(target.service()));
     var project = ComposeFiles.load(options, problems);
     var binds = new BindConflictCheck(context, arguments, client, target.stack());
-    // In a stack that follows its tags too, a run takes the image that is deployed.
     var conversion = project == null ? null : binds.convert(project, problems);
     if (conversion == null || !problems.errors().isEmpty()) {
       ComposeFlags.report(context, problems);
@@ -167,7 +166,7 @@ final class StackRunCommand {
     var images = new DeploymentImagePinner(context, arguments, client, conversion, request.build());
     binds.preview(images.binds());
     binds.judge(false);
-    images.resolve();
+    images.resolveAsDeployed();
     var published = images.published();
     binds.announce(published);
     return published;

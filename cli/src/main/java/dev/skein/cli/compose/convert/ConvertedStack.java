@@ -9,6 +9,7 @@ import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.proto.v1.BindReport;
 import dev.skein.proto.v1.StackContent;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -17,7 +18,8 @@ import java.util.regex.Pattern;
 ///
 /// @param content names a built image by its [BuildSpec]'s first tag, and shipped files by their
 ///   [BindImage]'s tag
-/// @param pullPeriods how long services keep the digest of a tag, by their full names
+/// @param pullPeriods how long the services with a `pull_policy` keep the digest of a tag, by their
+///   full names
 public record ConvertedStack(
     StackContent content,
     List<BuildSpec> builds,
@@ -28,6 +30,9 @@ public record ConvertedStack(
 
   /// The label with a service's image as the file names it.
   public static final String IMAGE_LABEL = "com.docker.stack.image";
+
+  /// The pull period of a service that keeps its digest until its `image` changes.
+  public static final Duration FOREVER = ChronoUnit.FOREVER.getDuration();
 
   /// Stands between a service's name and the number of a step of its `pre_start`.
   public static final String HOOK = "-pre-";

@@ -69,7 +69,7 @@ final class ProjectConverter {
         if (!service.hasErrors()) {
           OfflineSpecCheck.problem(each.getSpec()).ifPresent(service::error);
         }
-        content.addServices(each);
+        content.addServices(images.withPullPolicy(service, each));
         StackBuilds.pullPeriod(service)
             .ifPresent(period -> periods.put(each.getSpec().getName(), period));
       }

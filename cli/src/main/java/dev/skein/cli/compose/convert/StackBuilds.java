@@ -9,6 +9,8 @@ import dev.skein.common.text.LetterCase;
 import dev.skein.common.text.Quantity;
 import dev.skein.common.time.GoDuration;
 import dev.skein.model.image.ImageName;
+import dev.skein.model.image.PullPolicy;
+import dev.skein.proto.v1.StackService;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -46,17 +48,15 @@ final class StackBuilds {
         } else if (hasFiles(service)) {
           add(service);
         }
-      } else if (policy.text().equals("never")) {
-        policy.warn("is taken as missing: a node pulls an image that it lacks");
       }
     }
   }
 
-  /// How long a service keeps the digest of its tag; empty for ever.
+  /// How long a service keeps the digest of its tag; empty if the file does not say.
   static Optional<Duration> pullPeriod(ComposeKey service) {
     var policy = service.get("pull_policy");
     return switch (policy.text()) {
-      case "missing", "never", "build" -> Optional.empty();
+      case "missing", "never", "build" -> Optional.of(ConvertedStack.FOREVER);
       case "" -> service.get("pull_refresh_after").read(StackBuilds::period);
       case "always" -> Optional.of(Duration.ZERO);
       case "daily" -> Optional.of(Duration.ofDays(1));
@@ -68,6 +68,22 @@ final class StackBuilds {
               .or(() -> Optional.of(Duration.ZERO));
       default -> policy.read(text -> period(text.replaceFirst("^every_", "")));
     };
+  }
+
+  /// Labels a service with `pull_policy: never`, or one of its `pre_start` steps that has the same
+  /// image. A built image needs no label, because it is pinned to the cluster's own.
+  StackService withPullPolicy(ComposeKey service, StackService converted) {
+    var image = converted.getSpec().getTaskTemplate().getContainerSpec().getImage();
+    if (!service.get("pull_policy").text().equals(PullPolicy.NEVER)
+        || !image.equals(resolve(written(service)))
+        || !ImageName.isValid(image)
+        || byTag.containsKey(ImageName.parse(image))) {
+      return converted;
+    }
+    var labelled = converted.toBuilder();
+    var task = labelled.getSpecBuilder().getTaskTemplateBuilder();
+    task.getContainerSpecBuilder().putLabels(PullPolicy.LABEL, PullPolicy.NEVER);
+    return labelled.build();
   }
 
   private static Duration period(String text) {

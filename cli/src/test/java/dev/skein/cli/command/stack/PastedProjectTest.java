@@ -19,7 +19,6 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.stream.Collectors;
@@ -50,12 +49,19 @@ class PastedProjectTest {
             stored::contains,
             name -> {
               lookedUp.add(name);
-              return Optional.of(StoredImage.newBuilder().setDigest(digest).build());
+              return this::lookUp;
             },
-            _ -> () -> digest,
+            List.of(),
             Instant.EPOCH);
     var pasted = PastedCompose.newBuilder().setFile(file).setVariables(variables);
     return new PastedProject().read(pasted.build(), target, result);
+  }
+
+  private StoredImage lookUp() throws IOException {
+    if (digest.isEmpty()) {
+      throw new IOException("connection refused");
+    }
+    return StoredImage.newBuilder().setDigest(digest).build();
   }
 
   private static List<ContainerSpec> containers(DeployStackRequest request) {
@@ -126,17 +132,49 @@ class PastedProjectTest {
 
   @Test
   void aMovedTagIsFollowedOrNamedAsInTheCommand() {
-    var file = "services: {web: {image: web}}";
+    var file = "services: {web: {image: 'web:1'}}";
     running.add(read(file, "").getContent().getServices(0).getSpec());
     digest = NEW;
 
     assertThat(containers(read(file, "")).getFirst().getImage()).endsWith(OLD);
     assertThat(result.getWarningsList()).singleElement().asString().contains("has moved");
 
-    var request = read("services: {web: {image: web, pull_policy: always}}", "");
+    var request = read("services: {web: {image: 'web:1', pull_policy: always}}", "");
     assertThat(containers(request).getFirst().getImage()).endsWith(NEW);
     assertThat(request.getDefaultsLevel()).isEqualTo(7);
     assertThat(result.getWarningsList()).isEmpty();
+  }
+
+  @Test
+  void latestIsFollowedUnlessItsLookupFails() {
+    var file = "services: {web: {image: web}}";
+    running.add(read(file, "").getContent().getServices(0).getSpec());
+
+    digest = NEW;
+    assertThat(containers(read(file, "")).getFirst().getImage()).endsWith(NEW);
+    assertThat(result.getWarningsList()).isEmpty();
+
+    digest = "";
+    assertThat(containers(read(file, "")).getFirst().getImage()).endsWith(OLD);
+    assertThat(result.getErrorsList()).isEmpty();
+    assertThat(result.getWarningsList()).singleElement().asString().contains("connection refused");
+  }
+
+  @Test
+  void aMovedLatestUnderDataNeedsAPolicy() {
+    var file = "{services: {db: {image: db, volumes: ['data:/data'], %s}}, volumes: {data: {}}}";
+    running.add(read(file.formatted(""), "").getContent().getServices(0).getSpec());
+    digest = NEW;
+
+    read(file.formatted(""), "");
+    assertThat(result.getErrorsList())
+        .singleElement()
+        .asString()
+        .contains("pull_policy: always", "pull_policy: missing");
+
+    var kept = read(file.formatted("pull_policy: missing"), "");
+    assertThat(result.getErrorsList()).isEmpty();
+    assertThat(containers(kept).getFirst().getImage()).endsWith(OLD);
   }
 
   /// `FILE` exists, and would do for the key. `FOLDER` holds it.
@@ -234,19 +272,19 @@ class PastedProjectTest {
     var file =
         """
         services:
-          a: {image: kept}
+          a: {image: 'kept:1'}
           b: {image: pulled, pull_policy: always}
           c: {image: pulled, pull_policy: always}
-          d: {image: pushed}
+          d: {image: 'pushed:1'}
         """;
     read(file, "").getContent().getServicesList().forEach(each -> running.add(each.getSpec()));
     digest = NEW;
     lookedUp.clear();
-    stored.add("pushed:latest");
+    stored.add("pushed:1");
     assertThat(containers(read(file, "")))
         .extracting(each -> each.getImage().split("@", -1)[1])
         .containsExactly(OLD, NEW, NEW, NEW);
-    assertThat(lookedUp).containsExactly("pulled:latest", "pushed:latest");
+    assertThat(lookedUp).containsExactly("pulled:latest", "pushed:1", "kept:1");
   }
 
   @Test

@@ -10,11 +10,11 @@ import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.PastedCompose;
 import dev.skein.proto.v1.PastedText;
+import dev.skein.proto.v1.StoredImage;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -43,8 +43,8 @@ class PastedSecretsTest {
         saved,
         secrets,
         _ -> false,
-        _ -> Optional.empty(),
-        _ -> () -> "",
+        _ -> StoredImage::getDefaultInstance,
+        List.of(),
         Instant.EPOCH);
   }
 

@@ -9,6 +9,7 @@ import dev.skein.cli.compose.read.ComposeFiles;
 import dev.skein.cli.compose.read.ComposeOptions;
 import dev.skein.cli.image.BindImage;
 import dev.skein.cli.image.BuildSpec;
+import dev.skein.model.image.PullPolicy;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.stack.ComposeOnlyFields;
 import dev.skein.proto.v1.ContainerSpec;
@@ -390,9 +391,24 @@ class ConvertedStackTest {
               b: {image: a, pull_policy: every_1w2d3h}
               c: {image: a, pull_policy: refresh, pull_refresh_after: 90m}
               d: {image: a, pull_policy: if_not_present}
+              e: {image: a}
             """);
     assertThat(converted.conversion().pullPeriods().values())
-        .containsExactlyInAnyOrder(Duration.ZERO, Duration.ofHours(219), Duration.ofMinutes(90));
+        .containsExactlyInAnyOrder(
+            Duration.ZERO, Duration.ofHours(219), Duration.ofMinutes(90), ConvertedStack.FOREVER);
+  }
+
+  @Test
+  void pullPolicyNeverCoversTheStepsWithTheServicesImage() throws IOException {
+    var converted =
+        convert(
+            """
+            services:
+              a: {image: a, pull_policy: never, pre_start: [{command: x}, {image: b, command: x}]}
+            """);
+    assertThat(converted.conversion().content().getServicesList())
+        .map(each -> PullPolicy.isNever(each.getSpec().getTaskTemplate()))
+        .containsExactly(true, false, true);
   }
 
   @Test

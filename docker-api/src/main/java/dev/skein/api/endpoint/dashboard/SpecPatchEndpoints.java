@@ -13,7 +13,9 @@ import dev.skein.api.http.ApiException;
 import dev.skein.api.http.ErrorResponses;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
+import dev.skein.model.image.FailedLookup;
 import dev.skein.model.image.ImageName;
+import dev.skein.model.image.PullPolicy;
 import dev.skein.model.service.Mode;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.ChangeResult;
@@ -24,10 +26,10 @@ import dev.skein.proto.v1.NodeChange;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.ServiceChange;
 import dev.skein.proto.v1.ServiceSpec;
-import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.Version;
+import dev.skein.state.StoredImages;
 import io.grpc.Status;
 import io.grpc.StatusException;
 import java.util.List;
@@ -55,8 +57,9 @@ public record SpecPatchEndpoints(ControlClient control, RegistryEndpoints regist
     var lookup = ChangeResult.newBuilder();
     if (asked.hasImage()) {
       var service = control.get(ObjectKind.OBJECT_KIND_SERVICE, asked.getRef()).getObject();
-      var task = service.getService().getSpec().getTaskTemplate().toBuilder();
-      setImage(task, asked.getImage(), request, lookup);
+      var spec = service.getService().getSpec().toBuilder();
+      setImage(spec, asked.getImage(), request, lookup);
+      var task = spec.getTaskTemplate();
       asked.setImage(task.getContainerSpec().getImage());
       asked.clearPlatforms().addAllPlatforms(task.getPlacement().getPlatformsList());
     }
@@ -105,7 +108,7 @@ public record SpecPatchEndpoints(ControlClient control, RegistryEndpoints regist
       scale(spec, change.getReplicas());
     }
     if (change.hasImage()) {
-      setImage(spec.getTaskTemplateBuilder(), change.getImage(), request, result);
+      setImage(spec, change.getImage(), request, result);
     }
     if (change.getRestart()) {
       spec.getTaskTemplateBuilder().setForceUpdate(spec.getTaskTemplate().getForceUpdate() + 1);
@@ -133,18 +136,24 @@ public record SpecPatchEndpoints(ControlClient control, RegistryEndpoints regist
     }
   }
 
-  /// Pins the image to its digest. If the registry does not give the digest, warns and leaves the
-  /// tag.
+  /// Pins the image to its digest. If the lookup fails, warns, and keeps the running digest of the
+  /// same tag or else leaves the tag alone.
   private void setImage(
-      TaskSpec.Builder task, String image, ApiRequest<?> request, ChangeResult.Builder result)
+      ServiceSpec.Builder spec, String image, ApiRequest<?> request, ChangeResult.Builder result)
       throws InterruptedException {
+    var running = spec.getTaskTemplate();
+    var task = spec.getTaskTemplateBuilder();
     task.getContainerSpecBuilder().setImage(image);
     // Admission says what is wrong with a name.
-    if (!RuntimeKind.of(task.build()).hasImage() || !ImageName.isValid(image)) {
+    if (!RuntimeKind.of(running).hasImage() || !ImageName.isValid(image)) {
       return;
     }
     if (task.hasPlacement()) {
       task.getPlacementBuilder().clearPlatforms();
+    }
+    if (PullPolicy.isNever(running)
+        && StoredImages.find(registry.cluster().newest(), ImageName.parse(image)) == null) {
+      return;
     }
     try {
       var found = registry.resolve(image, RegistryEndpoints.auth(request));
@@ -152,9 +161,14 @@ public record SpecPatchEndpoints(ControlClient control, RegistryEndpoints regist
           .setImage(ImageName.parse(image).withDigest(found.getDigest()).familiar());
       task.getPlacementBuilder().addAllPlatforms(found.getPlatformsList());
     } catch (StatusException e) {
-      result.addWarnings(
-          "the digest of %s could not be looked up, so nodes may run different versions of it: %s"
-              .formatted(image, ErrorResponses.message(e.getStatus())));
+      var failure = new FailedLookup(image, ErrorResponses.message(e.getStatus()));
+      var pinned = running.getContainerSpec().getImage();
+      if (FailedLookup.isTagOf(image, pinned)) {
+        spec.setTaskTemplate(running);
+        result.addWarnings(failure.keeps(spec.getName(), pinned));
+      } else {
+        result.addWarnings(failure.warning());
+      }
     }
   }
 

@@ -8,6 +8,7 @@ import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.http.ApiException;
+import dev.skein.api.http.ErrorResponses;
 import dev.skein.api.operation.ApiRequest;
 import dev.skein.api.operation.Operation;
 import dev.skein.model.image.ImageName;
@@ -27,7 +28,8 @@ import java.util.List;
 
 /// `/auth` and `/distribution`: the daemon asks a registry for its client. A name that the cluster
 /// has wins over a registry's.
-public record RegistryEndpoints(LocalNode node, ClusterImageIngest cluster) {
+public record RegistryEndpoints(
+    LocalNode node, ClusterImageIngest cluster, RecentLookupFailures failures) {
 
   public List<Operation<?, ?>> operations() {
     return List.of(
@@ -92,7 +94,7 @@ public record RegistryEndpoints(LocalNode node, ClusterImageIngest cluster) {
     var manifest = found.getManifestBuilder();
     // For processes, an empty digest keeps Docker's client from warning of a missing digest.
     if (!PlaceholderImage.matches(name)) {
-      var image = resolve(name, auth(request));
+      var image = resolveForClient(name, auth(request));
       manifest.setMediaType(image.getMediaType()).setDigest(image.getDigest());
       manifest.setSize(image.getSize());
       for (var each : image.getPlatformsList()) {
@@ -100,6 +102,19 @@ public record RegistryEndpoints(LocalNode node, ClusterImageIngest cluster) {
       }
     }
     return found.build();
+  }
+
+  private ResolvedImage resolveForClient(String name, RegistryAuth auth)
+      throws StatusException, InterruptedException {
+    try {
+      return resolve(name, auth);
+    } catch (StatusException e) {
+      failures.add(name, ErrorResponses.message(e.getStatus()));
+      throw e;
+    } catch (ApiException e) {
+      failures.add(name, String.valueOf(e.getMessage()));
+      throw e;
+    }
   }
 
   /// The digest and the platforms that a name stands for.

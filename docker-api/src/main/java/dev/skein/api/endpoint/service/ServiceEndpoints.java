@@ -10,6 +10,7 @@ import dev.skein.api.backend.ControlClient;
 import dev.skein.api.backend.LocalNode;
 import dev.skein.api.backend.ServiceNameGenerator;
 import dev.skein.api.endpoint.image.PlaceholderImage;
+import dev.skein.api.endpoint.image.RecentLookupFailures;
 import dev.skein.api.endpoint.image.RegistryEndpoints;
 import dev.skein.api.endpoint.log.LogStream;
 import dev.skein.api.http.Response;
@@ -19,6 +20,7 @@ import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.ReplyFormat;
 import dev.skein.api.operation.WarningsReply;
+import dev.skein.model.image.FailedLookup;
 import dev.skein.model.service.SpecDefaults;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.CreateServiceRequest;
@@ -39,7 +41,11 @@ import io.grpc.StatusException;
 import java.util.List;
 
 /// `/services`: the swarm's services.
-public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNameGenerator names) {
+public record ServiceEndpoints(
+    ControlClient control,
+    LocalNode node,
+    ServiceNameGenerator names,
+    RecentLookupFailures failedLookups) {
   /// The number of generated names to try, as some may be taken.
   private static final int MAX_NAME_ATTEMPTS = 5;
 
@@ -173,20 +179,49 @@ public record ServiceEndpoints(ControlClient control, LocalNode node, ServiceNam
     }
   }
 
-  private UpdateWarnings update(ApiRequest<ServiceSpec> request) throws StatusException {
+  private UpdateWarnings update(ApiRequest<ServiceSpec> request)
+      throws StatusException, InterruptedException {
     var update =
         change(request)
             .setRegistryAuth(RegistryEndpoints.auth(request))
             .setKeepBeyondDocker(request.has(Quirk.KEEPS_OWN_FIELDS));
     var rollback = request.query("rollback");
+    var warnings = UpdateWarnings.newBuilder();
     if (rollback == null || rollback.equals("none")) {
-      update.setSpec(request.body());
+      update.setSpec(withKeptDigest(request, warnings));
     } else if (rollback.equals("previous")) {
       update.setRollback(true);
     } else {
       throw badRequest("invalid 'rollback' value '" + rollback + "', expected previous or none");
     }
-    return send(request, update);
+    return warnings.mergeFrom(send(request, update)).build();
+  }
+
+  /// Returns the request's spec, with the running digest if Docker's client has just failed to look
+  /// up the same tag. Skein's client keeps the digest itself.
+  private ServiceSpec withKeptDigest(
+      ApiRequest<ServiceSpec> request, UpdateWarnings.Builder warnings)
+      throws StatusException, InterruptedException {
+    var image = request.body().getTaskTemplate().getContainerSpec().getImage();
+    var failure = request.has(Quirk.KEEPS_OWN_FIELDS) ? failedLookups.take(image) : null;
+    if (failure == null) {
+      return request.body();
+    }
+    var found = control.get(ObjectKind.OBJECT_KIND_SERVICE, request.parameter("id"));
+    var running = found.getObject().getService().getSpec();
+    var pinned = running.getTaskTemplate().getContainerSpec().getImage();
+    if (!FailedLookup.isTagOf(image, pinned)) {
+      return request.body();
+    }
+    warnings.addWarnings(failure.keeps(running.getName(), pinned));
+    var kept = request.body().toBuilder();
+    var task = kept.getTaskTemplateBuilder();
+    task.getContainerSpecBuilder().setImage(pinned);
+    var platforms = running.getTaskTemplate().getPlacement().getPlatformsList();
+    if (task.getPlacement().getPlatformsCount() == 0 && !platforms.isEmpty()) {
+      task.getPlacementBuilder().addAllPlatforms(platforms);
+    }
+    return kept.build();
   }
 
   private UpdateWarnings preview(ApiRequest<ServiceSpec> request) throws StatusException {

@@ -26,13 +26,11 @@ import dev.skein.state.StoredImages;
 import dev.skein.state.Tenant;
 import io.grpc.Context;
 import io.grpc.StatusException;
-import java.time.Duration;
+import java.io.IOException;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.List;
-import java.util.Optional;
 import java.util.UUID;
-import java.util.concurrent.Callable;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 
@@ -44,9 +42,6 @@ public record ComposeEndpoints(
   private static final int NAME_MAX = 63;
   private static final int AT_ONCE_MAX = 2;
   private static final int REOPEN_WAIT_SECONDS = 20;
-
-  /// No lookup of an image begins later than this.
-  private static final Duration LOOKUP_TIME = Duration.ofSeconds(45);
 
   public List<Operation<?, ?>> operations() {
     var places = new Semaphore(AT_ONCE_MAX);
@@ -65,7 +60,7 @@ public record ComposeEndpoints(
     if (saved.getVariables().isEmpty()) {
       return saved;
     }
-    var target = target(stack, saved, clock.instant(), ComposeResult.newBuilder());
+    var target = target(stack, saved, clock.instant());
     if (!turn.tryAcquire(REOPEN_WAIT_SECONDS, TimeUnit.SECONDS)) {
       throw new ApiException(429, "this manager is reading other saved files: try again");
     }
@@ -122,7 +117,7 @@ public record ComposeEndpoints(
     // Some labels hold the time, and must be those that were shown.
     var now = pasted.hasShown() ? Times.instant(pasted.getShown().getTime()) : clock.instant();
     var stack = request.parameter("name");
-    var read = reader.read(pasted, target(stack, savedOrEmpty(stack), now, result), result);
+    var read = reader.read(pasted, target(stack, savedOrEmpty(stack), now), result);
     if (result.getErrorsCount() > 0) {
       return result.build();
     }
@@ -145,13 +140,11 @@ public record ComposeEndpoints(
     return result.setRevision(answer.getRevision()).build();
   }
 
-  private ComposeReader.Target target(
-      String stack, PastedText saved, Instant now, ComposeResult.Builder result)
+  private ComposeReader.Target target(String stack, PastedText saved, Instant now)
       throws StatusException, InterruptedException {
     var filter = Filter.newBuilder().setName("label").addValues(Tenant.LABEL + "=" + stack).build();
     var services = control.list(ObjectKind.OBJECT_KIND_SERVICE, List.of(filter), false);
     var state = registry.cluster().newest();
-    var deadline = clock.instant().plus(LOOKUP_TIME);
     return new ComposeReader.Target(
         stack,
         services.getObjectsList().stream().map(each -> each.getService().getSpec()).toList(),
@@ -160,35 +153,21 @@ public record ComposeEndpoints(
             .filter(each -> stack.equals(each.getSpec().getLabelsMap().get(Tenant.LABEL)))
             .toList(),
         image -> StoredImages.find(state, ImageName.parse(image)) != null,
-        image -> lookUp(image, deadline, result),
-        this::digestCall,
+        image -> Context.current().wrap(() -> lookUp(image)),
+        state.nodes().values().stream()
+            .flatMap(node -> node.getVolumeClaimsList().stream())
+            .toList(),
         now);
   }
 
-  private Callable<String> digestCall(String image) {
-    Callable<String> call = () -> registry.resolve(image, RegistryAuths.NONE).getDigest();
-    return Context.current().wrap(call);
-  }
-
-  private Optional<StoredImage> lookUp(
-      String name, Instant deadline, ComposeResult.Builder result) {
-    var problem = "the registries have taken more than " + LOOKUP_TIME.toSeconds() + " seconds";
+  private StoredImage lookUp(String name) throws IOException, InterruptedException {
     try {
-      if (clock.instant().isBefore(deadline)) {
-        var found = registry.resolve(name, RegistryAuths.NONE);
-        var image = StoredImage.newBuilder().setDigest(found.getDigest());
-        return Optional.of(image.addAllPlatforms(found.getPlatformsList()).build());
-      }
+      var found = registry.resolve(name, RegistryAuths.NONE);
+      var image = StoredImage.newBuilder().setDigest(found.getDigest());
+      return image.addAllPlatforms(found.getPlatformsList()).build();
     } catch (StatusException e) {
-      problem = ErrorResponses.message(e.getStatus());
-    } catch (ApiException e) {
-      problem = e.getMessage();
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-      throw ApiException.unavailable("the request was interrupted, and nothing was done");
+      throw new IOException(ErrorResponses.message(e.getStatus()), e);
     }
-    result.addWarnings("the digest of %s could not be looked up: %s".formatted(name, problem));
-    return Optional.empty();
   }
 
   /// Covers the revision's number and the changes, but not the tasks, which come and go.

@@ -4,6 +4,7 @@ import static dev.skein.proto.v1.HolderState.HOLDER_STATE_COMPLETE;
 import static dev.skein.proto.v1.HolderState.HOLDER_STATE_COPYING;
 
 import dev.skein.model.image.ImageName;
+import dev.skein.model.image.PullPolicy;
 import dev.skein.model.task.TaskImages;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Blob;
@@ -48,9 +49,10 @@ public final class RegistryCopies {
   }
 
   /// The images that a task names by digest, without their tags. Only these are copied, because
-  /// only the registry can say what a tag means now.
+  /// only the registry can say what a tag means now. Nor is an image that must never be pulled.
   public static List<ImageName> pinned(TaskSpec task) {
     return TaskImages.of(task).stream()
+        .skip(PullPolicy.isNever(task) ? 1 : 0)
         .filter(image -> image.contains("@sha256:") && ImageName.isValid(image))
         .map(image -> ImageName.parse(image).canonical())
         .toList();

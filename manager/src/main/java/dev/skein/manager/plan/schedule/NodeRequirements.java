@@ -5,6 +5,7 @@ import dev.skein.manager.volume.state.UnclaimedVolumes;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.container.ContainerSettingRules;
+import dev.skein.model.image.PullPolicy;
 import dev.skein.model.network.Lans;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
@@ -90,12 +91,14 @@ public record NodeRequirements(
             .toList(),
         placement.getMaxReplicas(),
         placement,
-        // The owner of a tmpfs is a new value of an old field.
-        task.getContainerSpec().getMountsList().stream()
-                .allMatch(mount -> Mounts.tmpfsOwner(mount).isEmpty())
-            ? FeatureLevels.needs(revision)
-            : Math.max(FeatureLevels.needs(revision), Feature.FEATURE_SAFE_DEFAULTS_VALUE),
-        task);
+        featureLevel(revision), task);
+  }
+
+  /// The owner of a tmpfs and the pull policy are new values of old fields.
+  private static int featureLevel(SpecRevision revision) {
+    var task = revision.getTask();
+    var hasNewValue = PullPolicy.isNever(task) || task.getContainerSpec().getMountsList().stream().anyMatch(mount -> !Mounts.tmpfsOwner(mount).isEmpty());
+    return Math.max(FeatureLevels.needs(revision), hasNewValue ? Feature.FEATURE_SAFE_DEFAULTS_VALUE : 0);
   }
 
   /// What the task template and the workload of a service's present spec ask for.

@@ -5,6 +5,7 @@ import static dev.skein.proto.v1.WeakPointKind.WEAK_POINT_KIND_ONE_IMAGE_COPY;
 import dev.skein.common.time.Times;
 import dev.skein.manager.image.state.RegistryCopies;
 import dev.skein.model.image.ImageName;
+import dev.skein.model.image.PullPolicy;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskImages;
 import dev.skein.model.task.TaskStates;
@@ -105,9 +106,13 @@ final class ImageWeakPoints {
         < StoredImages.COPIES) {
       return "Add a second node, or bring one back; see \"skein node ls\".";
     }
+    var task = service.getSpec().getTaskTemplate();
+    var isOwn = task.getContainerSpec().getImage().equals(image);
+    if (isOwn && PullPolicy.isNever(task)) {
+      return "With pull_policy: never, store the image in the cluster: \"skein image push\".";
+    }
     if (ImageName.parse(image).digest().isEmpty()) {
       // A deployment does not resolve the images of mounts.
-      var isOwn = service.getSpec().getTaskTemplate().getContainerSpec().getImage().equals(image);
       return "Skein keeps copies only of images that are pinned to a digest. Write the image as"
           + (isOwn
               ? " NAME@DIGEST, or deploy with \"--resolve-image always\", which takes the image"

@@ -14,6 +14,7 @@ import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
+import dev.skein.model.image.PullPolicy;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskImages;
 import dev.skein.model.volume.StandbySettings;
@@ -293,7 +294,8 @@ public final class VolumeFeed implements NodeFeed {
     }
     if (isStandby && nodeId.equals(job.getTargetNodeId()) && !VolumeJobs.isFinished(job)) {
       for (var service : VolumeStandbys.services(state, job).toList()) {
-        var names = TaskImages.of(service.getSpec().getTaskTemplate());
+        var task = service.getSpec().getTaskTemplate();
+        var names = PullPolicy.isNever(task) ? List.<String>of() : TaskImages.of(task);
         order.addImagesBuilder().setServiceId(service.getId()).addAllNames(names);
       }
     }

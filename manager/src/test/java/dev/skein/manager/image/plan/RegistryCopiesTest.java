@@ -11,6 +11,7 @@ import dev.skein.manager.image.state.ServiceImages;
 import dev.skein.manager.image.transfer.BlobLocator;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.stack.weakpoint.WeakPoints;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.RegistryAuths;
 import dev.skein.proto.v1.AllowRequest;
 import dev.skein.proto.v1.Blob;
@@ -24,6 +25,7 @@ import dev.skein.proto.v1.Peer;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.RegistryCopy;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.WeakPoint;
 import dev.skein.proto.v1.WeakPointKind;
 import dev.skein.state.ChangeSets;
@@ -160,6 +162,25 @@ class RegistryCopiesTest {
     return WeakPoints.of(world.state(), "shop", world.now()).stream()
         .filter(point -> point.getKind() == WeakPointKind.WEAK_POINT_KIND_ONE_IMAGE_COPY)
         .toList();
+  }
+
+  @Test
+  void anImageThatIsNeverPulledIsNotCopiedAndAvoidsNodesThatWouldPullIt() {
+    for (var name : List.of("a", "b")) {
+      world.node(
+          name,
+          node -> {
+            node.getDescriptionBuilder().setFeatureLevel(FeatureLevels.OLDEST_PEER);
+            return node;
+          });
+    }
+    var spec = spec("web", image(1));
+    spec.getModeBuilder().getReplicatedBuilder().setReplicas(3);
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().putLabels("skein.pull-policy", "never");
+    world.create(spec).passWorking(MOMENT);
+
+    assertThat(world.state().tasksOfService("web")).extracting(Task::getNodeId).containsOnly("c");
+    assertThat(copies("web")).isEmpty();
   }
 
   @Test

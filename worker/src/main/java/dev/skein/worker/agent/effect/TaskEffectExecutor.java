@@ -1,6 +1,7 @@
 package dev.skein.worker.agent.effect;
 
 import com.google.protobuf.InvalidProtocolBufferException;
+import dev.skein.model.image.PullPolicy;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskImages;
 import dev.skein.overlay.AttachRequest;
@@ -194,13 +195,13 @@ public final class TaskEffectExecutor {
 
   /// Brings the task's image here, which keeps no other task waiting, then prepares the task.
   private void fetch(WorkerTask task) {
+    var images = TaskImages.of(task.spec());
+    Consumer<String> progress = text -> events.accept(task.id(), new TaskEvent.Preparing(text));
     var fetch =
         new FutureTask<>(() ->
-            runtime(task)
-                .fetch(
-                    task.id(),
-                    TaskImages.of(task.spec()),
-                    progress -> events.accept(task.id(), new TaskEvent.Preparing(progress))));
+            PullPolicy.isNever(task.spec())
+                ? runtime(task).fetchWithoutPull(task.id(), images, progress)
+                : runtime(task).fetch(task.id(), images, progress));
     var _ = fetches.put(task.id(), fetch);
     // It may have been withdrawn before this fetch was known.
     stopUnwantedFetch(task.id());

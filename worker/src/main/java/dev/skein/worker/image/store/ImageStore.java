@@ -47,7 +47,7 @@ public final class ImageStore {
   private final RegistryConfig registries;
   private final @Nullable NodeTransfers transfers;
   private final InstantSource clock;
-  private final Map<String, Pull> pulls = new ConcurrentHashMap<>();
+  private final Map<PullKey, Pull> pulls = new ConcurrentHashMap<>();
   private final AtomicLong leases = new AtomicLong();
 
   /// @param transfers null outside a swarm
@@ -79,6 +79,9 @@ public final class ImageStore {
     }
   }
 
+  /// Only callers with the same sources share a pull.
+  private record PullKey(ImageName name, boolean mayPull) {}
+
   /// A pull has a thread of its own, so that each waiter can leave.
   private record Pull(FutureTask<UnpackedImage> image, List<Waiter> waiters) {}
 
@@ -90,9 +93,16 @@ public final class ImageStore {
 
   /// Returns [#current], or the local image with this name if that call fails.
   public UnpackedImage get(String text, Waiter waiter) throws IOException {
+    return get(text, true, waiter);
+  }
+
+  /// As [#get(String, Waiter)], for an image that may have to do without a registry.
+  ///
+  /// @param mayPull if false, the image must be the cluster's or be here
+  public UnpackedImage get(String text, boolean mayPull, Waiter waiter) throws IOException {
     var name = ImageName.parse(text);
     try {
-      return current(name, waiter);
+      return current(name, mayPull, waiter);
     } catch (IOException e) {
       var older = Thread.currentThread().isInterrupted() ? null : here(name);
       if (older == null) {
@@ -110,11 +120,16 @@ public final class ImageStore {
   ///
   /// @throws IOException with the reason for the user
   public UnpackedImage current(ImageName name, Waiter waiter) throws IOException {
+    return current(name, true, waiter);
+  }
+
+  private UnpackedImage current(ImageName name, boolean mayPull, Waiter waiter) throws IOException {
+    var key = new PullKey(name, mayPull);
     var pull =
         pulls.compute(
-            name.toString(),
+            key,
             (_, running) -> {
-              var joined = running == null ? newPull(name) : running;
+              var joined = running == null ? newPull(name, mayPull) : running;
               joined.waiters.add(waiter);
               return joined;
             });
@@ -124,7 +139,7 @@ public final class ImageStore {
       return await(pull.image, name);
     } finally {
       pulls.computeIfPresent(
-          name.toString(),
+          key,
           (_, left) -> {
             left.waiters.remove(waiter);
             if (!left.waiters.isEmpty()) {
@@ -136,9 +151,9 @@ public final class ImageStore {
     }
   }
 
-  private Pull newPull(ImageName name) {
+  private Pull newPull(ImageName name, boolean mayPull) {
     var waiters = new CopyOnWriteArrayList<Waiter>();
-    return new Pull(new FutureTask<>(() -> find(name, waiters)), waiters);
+    return new Pull(new FutureTask<>(() -> find(name, mayPull, waiters)), waiters);
   }
 
   private static UnpackedImage await(Future<UnpackedImage> image, ImageName name)
@@ -161,7 +176,8 @@ public final class ImageStore {
     return target == null ? null : records.unpacked(name, target.getDigest());
   }
 
-  private UnpackedImage find(ImageName name, List<Waiter> waiters) throws IOException {
+  private UnpackedImage find(ImageName name, boolean mayPull, List<Waiter> waiters)
+      throws IOException {
     var here = here(name);
     if (here != null && !name.digest().isEmpty()) {
       return here;
@@ -170,6 +186,15 @@ public final class ImageStore {
         () -> waiters.stream().map(each -> each.login.get()).toList();
     Consumer<String> progress = line -> waiters.forEach(each -> each.progress.accept(line));
     var location = locate(name, waiters.stream().map(Waiter::user).toList());
+    if (!mayPull && location.getBlobsCount() == 0) {
+      if (here == null) {
+        throw new IOException(
+            ("neither this node nor the cluster has the image %s, and its pull policy is never:"
+                    + " store it in the cluster with \"skein image push\", or load it on this node")
+                .formatted(name.familiar()));
+      }
+      return here;
+    }
     var copied = pullCopy(name, location, progress);
     if (copied != null) {
       tagWithoutDelay(name, logins);

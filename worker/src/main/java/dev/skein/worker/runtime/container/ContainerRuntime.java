@@ -240,7 +240,16 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
   @Override
   public Fetched fetch(String taskId, List<String> names, Consumer<String> progress)
       throws IOException {
-    var fetched = fetchAll(taskId, names, progress);
+    return fetched(names, fetchAll(taskId, names, true, progress));
+  }
+
+  @Override
+  public Fetched fetchWithoutPull(String taskId, List<String> names, Consumer<String> progress)
+      throws IOException {
+    return fetched(names, fetchAll(taskId, names, false, progress));
+  }
+
+  private Fetched fetched(List<String> names, Map<String, UnpackedImage> fetched) {
     var own = Objects.requireNonNull(fetched.get(names.getFirst()));
     return spec -> {
       var container = prepare(OciSpec.merge(spec, own), own, fetched);
@@ -249,7 +258,10 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
   }
 
   /// The images by their names, of which the first is the task's own.
-  Map<String, UnpackedImage> fetchAll(String taskId, List<String> names, Consumer<String> progress)
+  ///
+  /// @param mayPull whether the task's own image may come from a registry
+  Map<String, UnpackedImage> fetchAll(
+      String taskId, List<String> names, boolean mayPull, Consumer<String> progress)
       throws IOException {
     var home = ImageName.parse(names.getFirst()).host();
     var fetched = new HashMap<String, UnpackedImage>();
@@ -259,7 +271,7 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
       var waiter =
           new ImageStore.Waiter(
               taskId, () -> atHome ? logins.apply(taskId) : RegistryAuths.NONE, progress);
-      fetched.put(name, images().get(name, waiter));
+      fetched.put(name, images().get(name, mayPull || !name.equals(names.getFirst()), waiter));
     }
     return fetched;
   }

@@ -1,6 +1,7 @@
 package dev.skein.worker.runtime.container;
 
 import com.google.gson.JsonObject;
+import dev.skein.worker.image.store.UnpackedImage;
 import dev.skein.worker.volume.store.BaseImageRecord;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -46,7 +47,16 @@ public final class VmImages {
   /// See [dev.skein.worker.runtime.TaskRuntime#fetch].
   public Image fetch(String taskId, List<String> names, Consumer<String> progress)
       throws IOException {
-    var fetched = runtime.fetchAll(taskId, names, progress);
+    return image(names, runtime.fetchAll(taskId, names, true, progress));
+  }
+
+  /// See [dev.skein.worker.runtime.TaskRuntime#fetchWithoutPull].
+  public Image fetchWithoutPull(String taskId, List<String> names, Consumer<String> progress)
+      throws IOException {
+    return image(names, runtime.fetchAll(taskId, names, false, progress));
+  }
+
+  private Image image(List<String> names, Map<String, UnpackedImage> fetched) {
     var image = Objects.requireNonNull(fetched.get(names.getFirst()));
     var discs = new HashMap<String, String>();
     names.stream()

@@ -1,5 +1,6 @@
 package dev.skein.worker.vm.migrate;
 
+import dev.skein.model.image.PullPolicy;
 import dev.skein.model.task.TaskImages;
 import dev.skein.proto.v1.MachineOffer;
 import dev.skein.proto.v1.MachineSent;
@@ -58,13 +59,13 @@ final class MigrationTarget implements AutoCloseable {
       throws IOException, RuntimeRejection, InterruptedException {
     var id = order.getJob().getTaskId();
     var task = IncomingVmTask.of(order, parts.hostname());
+    var images = TaskImages.of(order.getTaskSpec());
+    Consumer<String> activity =
+        text -> progress.accept(VolumeProgress.newBuilder().setActivity(text).build());
     var fetched =
-        parts
-            .vms()
-            .fetch(
-                id,
-                TaskImages.of(order.getTaskSpec()),
-                text -> progress.accept(VolumeProgress.newBuilder().setActivity(text).build()));
+        PullPolicy.isNever(order.getTaskSpec())
+            ? parts.vms().fetchWithoutPull(id, images, activity)
+            : parts.vms().fetch(id, images, activity);
     // The download has its own thread, because an interrupt does not end the wait for a socket.
     var offered = new FutureTask<>(() -> download(staging, progress));
     var downloader = MigrationStreams.start(offered);

@@ -99,6 +99,23 @@ class ImagePullTest {
   }
 
   @Test
+  void anImageThatIsNeverPulledMustBeHereAndStaysAsItIs() throws Exception {
+    var image = lab.registry.push("never", "1", Map.of(), List.of(lab.layer));
+    var runtime = lab.runtime();
+    assertThatThrownBy(() -> runtime.fetchWithoutPull("never", List.of(image), _ -> {}))
+        .hasMessageContainingAll(image, "pull policy is never", "skein image push");
+    assertThat(runtime.images().local(image)).isNull();
+
+    runtime.fetch("other", List.of(image), _ -> {});
+    var first = requireNonNull(runtime.images().local(image)).id();
+    var files = Files.createDirectories(lab.directory.resolve("never"));
+    Files.writeString(files.resolve("file"), "moved");
+    lab.registry.push("never", "1", Map.of(), List.of(lab.layer, lab.pack(files, "never")));
+    runtime.fetchWithoutPull("never", List.of(image), _ -> {});
+    assertThat(requireNonNull(runtime.images().local(image)).id()).isEqualTo(first);
+  }
+
+  @Test
   void aPullEndsWhenNobodyWaitsForItAnyMore() throws Exception {
     try (var silent = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       var host = "127.0.0.1:" + silent.getLocalPort();

@@ -223,7 +223,7 @@ async function readsTheWeakPoints(tab: Watcher): Promise<void> {
   const { page } = tab;
   const card = page.locator("section", { hasText: "Single points of failure" });
   await go(tab, "/stacks/shop", "only copy of the volume shop_data");
-  await card.getByText("services.web.x-skein.standby: {every: 30s, failover: true}").waitFor();
+  await card.getByText("standby: !override {every: 30s, failover: true}").waitFor();
   await card.getByText("Safe only if shop_web is not clustered software").waitFor();
   await card.getByText("skein chaos drill shop").waitFor();
   for (const fold of await card.locator("summary").all()) await fold.click();

@@ -12,7 +12,8 @@ const OUTCOMES = ["all", "done", "refused", "failed"];
 const TAILS = ["100 records", "1000 records"];
 const CONDITIONS: Record<Schema["AuditOutcome"], Condition> = {
   done: "healthy",
-  begun: "healthy",
+  begun: "idle",
+  previewed: "idle",
   refused: "degraded",
   failed: "failing",
   unknown: "idle",

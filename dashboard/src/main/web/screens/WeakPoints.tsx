@@ -13,7 +13,7 @@ export function WeakPoints({ stack }: { stack: string }): VNode {
   const live = useWatch("/skein/v1/stacks/{name}/weak-points", { name: stack }, { everySeconds: 5 });
   const hasLines = live.data?.some(({ Compose }) => Compose.length > 0);
   return (
-    <Card title="Single points of failure" aside={hasLines && <small>With suggested Compose settings</small>}>
+    <Card title="Single points of failure" aside={hasLines && <small>With lines to add at the end of the Compose file</small>}>
       {live.failure && !live.data ? (
         <Empty>{sentence(live.failure.message)}</Empty>
       ) : (
@@ -46,7 +46,7 @@ function Findings({ stack, points }: { stack: string; points: Schema["WeakPoint"
   );
 }
 
-function entry({ Kind, Service, Text, Compose, Advice: advice, Condition }: Schema["WeakPoint"]): VNode {
+function entry({ Kind, Service, Text, Yaml, Advice: advice, Condition }: Schema["WeakPoint"]): VNode {
   return (
     <li key={Text}>
       <div>
@@ -56,7 +56,7 @@ function entry({ Kind, Service, Text, Compose, Advice: advice, Condition }: Sche
         </div>
         <div>{Text}</div>
         {Condition && <Advice text={Condition} />}
-        {Compose.length > 0 && <Command text={Compose.join("\n")} label="the lines for the Compose file" />}
+        {Yaml && <Command text={Yaml} label="the lines for the Compose file" />}
         {advice && <Advice text={advice} />}
       </div>
     </li>

@@ -216,7 +216,7 @@ public final class ManagerNode implements AutoCloseable {
     var mutations =
         new MutationExecutor(
             store, new Admission(raft::peers, config.random()), config.clock(), calls);
-    callAudit = new CallAudit(config.audit());
+    callAudit = new CallAudit(config.audit(), store::state);
     auditTrail = new AuditTrailService(config.nodeId(), config.audit(), store, channels, leader);
     usage = new UsageCollector(config, store, channels);
     planning = new LoopMetrics(config.nanoTime());

@@ -29,9 +29,13 @@ public final class AccessGate {
   /// The past outcomes of a call that the daemon repeats. The audit log gets each outcome once.
   public static final Context.Key<Set<AuditOutcome>> REPEATED = Context.key("repeated");
 
+  /// The end of these streams says nothing about the success of the program at their other end.
+  private static final Set<String> SESSIONS = Set.of("exec.start", "container.attach");
+
   private final LocalNode node;
   private final DaemonMonitor monitor;
   private final InstantSource clock;
+  private final AuditFollowUps followUps;
   private final UserRateLimiter links;
   private final UserRateLimiter refusals;
   private final AtomicReference<List<?>> lastThinned = new AtomicReference<>(List.of());
@@ -40,6 +44,7 @@ public final class AccessGate {
     this.node = node;
     this.monitor = monitor;
     this.clock = clock;
+    followUps = new AuditFollowUps(node, monitor);
     links = new UserRateLimiter("links", 60, clock);
     refusals = new UserRateLimiter("refused requests", 300, clock);
   }
@@ -89,37 +94,52 @@ public final class AccessGate {
     }
     var entry = new AuditEntry(declaration, http, node.replica());
     Response response;
+    RequestedWork work;
     try {
       if (!isAllowed) {
         throw new ApiException(403, Principals.denial(principal, role));
       }
       var answer = operation.handler().handle(request);
       response = operation.reply().writer().apply(answer).at(request.index());
-      entry.answered(operation.reply(), answer, response);
+      work = entry.answered(request, operation.reply(), answer, response);
     } catch (Exception e) {
       var isChange = !declaration.signature().method().equals("GET");
       response = LossRefusal.of(e).orElseGet(() -> ErrorResponses.answer(e, isChange));
-      entry.failed(e, response);
+      work = RequestedWork.known(entry.failed(request, e, response));
     }
     // Write the record before the client can learn the outcome.
-    record(entry.describing(request).setUser(Principals.audited(principal)), declaration.audit());
-    return response;
+    var record = entry.build(Principals.audited(principal));
+    if (!admits(work.result().applyTo(record).build(), declaration.audit())) {
+      return response;
+    }
+    var progress = work.progress();
+    if (progress != null) {
+      followUps.record(record, progress);
+      return response;
+    }
+    monitor.record(work.result().applyTo(record));
+    if (SESSIONS.contains(record.getAction())) {
+      return response;
+    }
+    var success = entry.isDryRun(request) ? AuditResult.PREVIEWED : AuditResult.DONE;
+    return new AuditedStream(success, end -> monitor.record(end.applyTo(record))).watch(response);
   }
 
-  private void record(AuditRecord.Builder record, AuditMode audit) {
+  /// Whether the log takes the record. Throws if its user has had too many requests refused.
+  private boolean admits(AuditRecord record, AuditMode audit) {
     var outcomes = REPEATED.get();
     if (outcomes != null && !outcomes.add(record.getOutcome())) {
-      return;
+      return false;
     }
     if (audit.isThinned()) {
-      var seen = List.of(record.build(), TimeUnit.MILLISECONDS.toMinutes(clock.millis()));
+      var seen = List.of(record, TimeUnit.MILLISECONDS.toMinutes(clock.millis()));
       if (seen.equals(lastThinned.getAndSet(seen))) {
-        return;
+        return false;
       }
     }
     if (record.getOutcome() == AuditOutcome.AUDIT_OUTCOME_REFUSED) {
       refusals.take(principal());
     }
-    monitor.record(record);
+    return true;
   }
 }

@@ -12,8 +12,12 @@ import dev.skein.model.image.ImageName;
 import dev.skein.model.service.ServiceCounts;
 import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.AddChannelRequest;
+import dev.skein.proto.v1.AlertTestResult;
+import dev.skein.proto.v1.AlertTestResults;
 import dev.skein.proto.v1.AuditOutcome;
 import dev.skein.proto.v1.AuditRecord;
+import dev.skein.proto.v1.BackupVolumeRequest;
+import dev.skein.proto.v1.CheckpointVolumeRequest;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.CommitImageRequest;
@@ -22,6 +26,7 @@ import dev.skein.proto.v1.Console;
 import dev.skein.proto.v1.ContainerConfig;
 import dev.skein.proto.v1.ContainerConnection;
 import dev.skein.proto.v1.CopyRequest;
+import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.CreateTokenRequest;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.CreatedService;
@@ -31,7 +36,9 @@ import dev.skein.proto.v1.EditServiceRequest;
 import dev.skein.proto.v1.ExecConfig;
 import dev.skein.proto.v1.ExecRun;
 import dev.skein.proto.v1.FailoverVolumeRequest;
+import dev.skein.proto.v1.ForgetSnapshotRequest;
 import dev.skein.proto.v1.InitRequest;
+import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.MuteRequest;
 import dev.skein.proto.v1.NetworkSpec;
@@ -39,22 +46,33 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeChange;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.PastedCompose;
+import dev.skein.proto.v1.RebootRequest;
 import dev.skein.proto.v1.RejoinRequest;
+import dev.skein.proto.v1.RenewRouteRequest;
 import dev.skein.proto.v1.RepositorySpec;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.RestoreVolumeRequest;
+import dev.skein.proto.v1.RevertVolumeRequest;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceChange;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.StopStartRequest;
 import dev.skein.proto.v1.UnmuteRequest;
 import dev.skein.proto.v1.UpgradeRequest;
 import dev.skein.proto.v1.UserSpec;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobList;
+import dev.skein.proto.v1.VolumeJobStatus;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
+import dev.skein.state.Tenant;
 import io.grpc.Status;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Builds the audit record of one request, on the request's thread. It takes only listed parts of
@@ -72,18 +90,35 @@ final class AuditEntry {
           "rotateManagerToken",
           "rotateManagerUnlockKey");
 
+  /// What the path of an action refers to, where the action's first word doesn't say.
+  private static final Map<String, Kind<?>> TARGET_KINDS =
+      Map.of(
+          "channel.remove", Kinds.ALERT_CHANNEL,
+          "container.exec", Kinds.TASK,
+          "run.attach", Kinds.SERVICE,
+          "service.exec", Kinds.TASK,
+          "swarm.backup.repository", Kinds.REPOSITORY,
+          "volume-job.cancel", Kinds.VOLUME_JOB,
+          "volume.discard", Kinds.VOLUME_JOB,
+          "volume.recover", Kinds.VOLUME_JOB);
+
   private final AuditRecord.Builder record = AuditRecord.newBuilder();
   private final OperationBuilder<?> declaration;
   private final Request request;
+  private final AuditNames names;
 
   /// The object that the request changes, if this manager has the version that the request names.
   private @Nullable Message before;
+
+  /// The stack that the target is, or belongs to.
+  private String stack;
 
   /// @param state this manager's replica, or null. The target is looked up in it now, before the
   ///   request changes or removes the target.
   AuditEntry(OperationBuilder<?> declaration, Request request, @Nullable ClusterState state) {
     this.declaration = declaration;
     this.request = request;
+    names = new AuditNames(Objects.requireNonNullElseGet(state, ClusterState::empty));
     var client = ClientIdentity.current();
     var action = declaration.signature().action();
     record.setUser(client.user()).setFrom(client.from()).setAction(action);
@@ -91,41 +126,51 @@ final class AuditEntry {
     target(request.query("fromImage"));
     target(action.equals("dashboard.link") ? request.query("user") : null);
     request.parameters().values().forEach(this::target);
+    stack = record.getTarget();
     for (var option : OPTIONS) {
-      if (request.flag(option)) {
+      if (request.flag(option) && (!option.equals("dryRun") || hasDryRunOption())) {
         detail(option, request.query(option));
       }
     }
-    for (var kind : Kinds.ALL) {
-      var isTarget =
-          kind.equals(Kinds.CLUSTER)
-              ? declaration.body().type() == ClusterSpec.class
-              : !request.parameters().isEmpty() && action.startsWith(kind + ".");
-      if (isTarget && state != null) {
-        resolve(state, kind);
+    node("Node", request.parameters().getOrDefault("node", ""));
+    if (declaration.body().type() == ClusterSpec.class) {
+      resolve(Kinds.CLUSTER, names.state().clusterOrEmpty().getId());
+    } else if (!request.parameters().isEmpty()) {
+      var ref = record.getTarget();
+      for (var kind : Kinds.ALL) {
+        if (action.startsWith(kind + ".") || kind.equals(TARGET_KINDS.get(action))) {
+          resolve(kind, ref);
+        }
       }
     }
   }
 
-  private <M extends Message> void resolve(ClusterState state, Kind<M> kind) {
-    var cluster = state.cluster();
-    var ref = kind.equals(Kinds.CLUSTER) && cluster != null ? cluster.getId() : record.getTarget();
-    var object = state.objects(kind).get(ref);
-    if (object == null) {
-      object = state.byName(kind, ref);
-    }
+  /// Other operations ignore the option, so it must not make their changes look like dry runs.
+  private boolean hasDryRunOption() {
+    return declaration.signature().query().contains("dryRun") && request.flag("dryRun");
+  }
+
+  private <M extends Message> void resolve(Kind<M> kind, String ref) {
+    var object = names.find(kind, ref);
     if (object != null) {
       record.setId(kind.id(object));
-      target(object instanceof Node node ? node.getDescription().getHostname() : kind.name(object));
+      target(names.nameOf(kind, object));
+      if (object instanceof Service service) {
+        stack = service.getSpec().getLabelsOrDefault(Tenant.LABEL, "");
+      } else if (kind.equals(Kinds.SECRET)) {
+        stack = kind.labels(object).getOrDefault(Tenant.LABEL, "");
+      }
       if (Long.toString(kind.version(object).getIndex()).equals(request.query("version"))) {
         before = object;
       }
     }
   }
 
+  /// Adds the details of a request that its handler has answered, and returns how far its work is.
+  ///
   /// @param answer what the handler has returned
-  void answered(ReplyFormat<?> reply, Object answer, Response response) {
-    outcome(response);
+  RequestedWork answered(
+      ApiRequest<?> handled, ReplyFormat<?> reply, Object answer, Response response) {
     if (reply.statuses().contains(201) && answer instanceof Message made) {
       var id = made.getDescriptorForType().findFieldByName("id");
       if (id != null && record.getId().isEmpty()) {
@@ -135,51 +180,97 @@ final class AuditEntry {
     if (answer instanceof CreatedService service) {
       target(service.getName());
     }
-  }
-
-  void failed(Exception failure, Response response) {
-    outcome(response);
-    if (Status.fromThrowable(failure).getCode() == Status.Code.ABORTED) {
-      end(AuditOutcome.AUDIT_OUTCOME_REFUSED, "out of sequence");
+    describe(handled);
+    describeAnswer(answer);
+    var result = resultOf(response);
+    if (!result.equals(AuditResult.DONE)) {
+      return RequestedWork.known(result);
     }
+    var work =
+        isCancellation(handled) ? RequestedWork.known(result) : RequestedWork.of(answer, stack);
+    var isRefused = work.result().outcome() == AuditOutcome.AUDIT_OUTCOME_REFUSED;
+    return isDryRun(handled) && !isRefused ? RequestedWork.known(AuditResult.PREVIEWED) : work;
   }
 
-  private void outcome(Response response) {
-    switch (response) {
+  /// Adds the details of a request that has failed, and returns its result.
+  AuditResult failed(ApiRequest<?> handled, Exception failure, Response response) {
+    describe(handled);
+    var result = resultOf(response);
+    return Status.fromThrowable(failure).getCode() == Status.Code.ABORTED
+        ? AuditResult.refused("out of sequence")
+        : result;
+  }
+
+  /// Returns the record, which lacks its outcome.
+  AuditRecord build(String user) {
+    return record.setUser(user).build();
+  }
+
+  private AuditResult resultOf(Response response) {
+    return switch (response) {
       case Response.Indexed(var answer, var index) -> {
         record.setIndex(index);
-        outcome(answer);
+        yield resultOf(answer);
       }
-      case Response.Json json -> outcome(json.status());
-      case Response.Empty(var status) -> outcome(status);
-      case Response.Text text -> outcome(text.status());
-      case Response.Stream _, Response.Upgraded _, Response.Socket _ ->
-          end(AuditOutcome.AUDIT_OUTCOME_BEGUN, "");
+      case Response.Json json -> AuditResult.ofStatus(json.status());
+      case Response.Empty(var status) -> AuditResult.ofStatus(status);
+      case Response.Text text -> AuditResult.ofStatus(text.status());
+      case Response.Stream _, Response.Upgraded _, Response.Socket _ -> AuditResult.BEGUN;
+    };
+  }
+
+  /// Whether the request only asks what it would change.
+  boolean isDryRun(ApiRequest<?> handled) {
+    return switch (handled.bodyIfRead()) {
+      case PastedCompose pasted -> !pasted.hasShown();
+      // A restore from a file ignores the source.
+      case RestoreRequest restore ->
+          restore.getSource().getDryRun() && record.getAction().equals("swarm.recover");
+      case null, default -> hasDryRunOption() || hasFlag(handled, "dry_run");
+    };
+  }
+
+  /// Whether the request ends the work that its response describes, and so doesn't begin it.
+  private boolean isCancellation(ApiRequest<?> handled) {
+    return List.of("volume-job.cancel", "swarm.rebalance.stop").contains(record.getAction())
+        || hasFlag(handled, "stop");
+  }
+
+  private static boolean hasFlag(ApiRequest<?> handled, String name) {
+    var body = handled.bodyIfRead();
+    if (body == null) {
+      return false;
+    }
+    var field = body.getDescriptorForType().findFieldByName(name);
+    return field != null && body.getField(field) instanceof Boolean isSet && isSet;
+  }
+
+  /// Adds what only the leader knows, such as the nodes that it has chosen.
+  private void describeAnswer(Object answer) {
+    if (answer instanceof VolumeJobList list) {
+      var jobs = list.getJobsList().stream().map(VolumeJobStatus::getJob).toList();
+      nodes("From", jobs.stream().map(VolumeJob::getSourceNodeId).toList());
+      nodes("To", jobs.stream().map(VolumeJob::getTargetNodeId).toList());
+      node("From", list.getReplacement().getSource());
+      node("To", list.getReplacement().getTarget());
+      var ids = jobs.stream().map(VolumeJob::getId).filter(id -> !id.isEmpty());
+      detail("Job", ids.collect(Collectors.joining(",")));
+    } else if (answer instanceof AlertTestResults test) {
+      detail("Sent", channels(test, true));
+      detail("NotSent", channels(test, false));
     }
   }
 
-  private void outcome(int status) {
-    if (status < 400) {
-      end(AuditOutcome.AUDIT_OUTCOME_DONE, "");
-      return;
-    }
-    switch (status) {
-      case 400 -> end(AuditOutcome.AUDIT_OUTCOME_REFUSED, "invalid");
-      case 401, 403 -> end(AuditOutcome.AUDIT_OUTCOME_REFUSED, "denied");
-      case 404 -> end(AuditOutcome.AUDIT_OUTCOME_REFUSED, "not found");
-      case 409 -> end(AuditOutcome.AUDIT_OUTCOME_REFUSED, "conflict");
-      case 503 -> end(AuditOutcome.AUDIT_OUTCOME_FAILED, "unavailable");
-      case 504 -> end(AuditOutcome.AUDIT_OUTCOME_UNKNOWN, "no answer");
-      default -> end(AuditOutcome.AUDIT_OUTCOME_FAILED, "status " + status);
-    }
+  /// Takes the names from the results, because a request may have a secret URL in place of a name.
+  private static String channels(AlertTestResults test, boolean wereSent) {
+    return test.getResultsList().stream()
+        .filter(result -> result.getError().isEmpty() == wereSent)
+        .map(AlertTestResult::getChannel)
+        .collect(Collectors.joining(","));
   }
 
-  private void end(AuditOutcome outcome, String reason) {
-    record.setOutcome(outcome).setReason(reason);
-  }
-
-  /// The finished record, with the details of the operation's subject.
-  AuditRecord.Builder describing(ApiRequest<?> handled) {
+  /// Adds the details of the operation's subject.
+  private void describe(ApiRequest<?> handled) {
     var keepsOwn = handled.has(Quirk.KEEPS_OWN_FIELDS);
     switch (declaration.audit().subject().apply(handled)) {
       case ServiceSpec spec when before instanceof Service old ->
@@ -209,7 +300,7 @@ final class AuditEntry {
           detail("Share", Principals.word(share.getKind()) + ":" + share.getName());
         }
       }
-      case CreateTokenRequest token -> target(token.getUser());
+      case CreateTokenRequest token -> target(names.name(Kinds.USER, token.getUser()));
       case NetworkSpec spec -> named(spec.getName());
       case AddChannelRequest channel when ChannelNames.isValid(channel.getName()) ->
           named(channel.getName());
@@ -226,7 +317,9 @@ final class AuditEntry {
       case RestoreRequest restore when restore.getDropNodes() -> detail("DropNodes", "true");
       case UpgradeRequest upgrade -> {
         target(upgrade.getDigest());
-        changes(UpgradeRequest.getDefaultInstance(), upgrade, keepsOwn);
+        nodes("Nodes", upgrade.getNodesList());
+        var settings = upgrade.toBuilder().clearNodes().build();
+        changes(UpgradeRequest.getDefaultInstance(), settings, keepsOwn);
       }
       case DeployStackRequest deploy -> {
         detail("Only", String.join(",", deploy.getOnlyList()));
@@ -238,23 +331,39 @@ final class AuditEntry {
         detail("DryRun", pasted.hasShown() ? "" : "true");
       }
       case MoveVolumeRequest move -> {
-        detail("From", move.getFrom());
-        detail("To", move.getTo());
+        node("From", move.getFrom());
+        node("To", move.getTo());
         detail("DryRun", move.getDryRun() ? "true" : "");
       }
       case FailoverVolumeRequest failover -> {
-        detail("From", failover.getFrom());
+        node("From", failover.getFrom());
         detail("DryRun", failover.getDryRun() ? "true" : "");
       }
       case RestoreVolumeRequest restore -> {
         target(restore.getName());
-        detail("Lost", restore.getAllLost() ? "all" : restore.getLostNode());
+        node("Lost", restore.getAllLost() ? "all" : restore.getLostNode());
         detail("Snapshot", restore.getSnapshot());
         detail("As", restore.getAs());
-        detail("To", restore.getTo());
+        node("To", restore.getTo());
         detail("Overwrite", restore.getOverwrite() ? "true" : "");
         detail("DryRun", restore.getDryRun() ? "true" : "");
       }
+      case BackupVolumeRequest backup -> node("From", backup.getNode());
+      case CheckpointVolumeRequest checkpoint -> node("From", checkpoint.getNode());
+      case RevertVolumeRequest revert -> node("To", revert.getNode());
+      case MigrateTaskRequest migrate -> node("To", migrate.getTo());
+      case ForgetSnapshotRequest forget -> {
+        target(forget.getName());
+        detail("Snapshot", forget.getSnapshot());
+      }
+      case RebootRequest reboot -> {
+        nodes("Nodes", reboot.getAll() ? List.of("all") : reboot.getNodesList());
+        detail("Stop", reboot.getStop() ? "true" : "");
+      }
+      case StopStartRequest steps when record.getAction().startsWith("stack.") ->
+          detail("Services", names.names(Kinds.SERVICE, steps.getServicesList()));
+      case CreateRunRequest run -> detail("Service", run.getService());
+      case RenewRouteRequest route -> target(route.getHost());
       case RollbackStackRequest back -> {
         detail("Revision", back.getRevision() == 0 ? "" : Long.toString(back.getRevision()));
         detail("DryRun", back.getDryRun() ? "true" : "");
@@ -280,12 +389,11 @@ final class AuditEntry {
       case CopyRequest copy -> copied(copy);
       case ExecRun run when run.hasCopy() -> copied(run.getCopy());
       case ExecRun run -> {
-        target(run.getTarget());
+        target(names.name(Kinds.TASK, run.getTarget()));
         command(run.getConfig());
       }
       case null, default -> {}
     }
-    return record;
   }
 
   private <M extends Message> void changes(M was, M is, boolean keepsOwn) {
@@ -294,13 +402,14 @@ final class AuditEntry {
 
   private void copied(CopyRequest copy) {
     if (copy.hasExport()) {
-      target(copy.getExport().getReplica());
+      target(names.name(Kinds.TASK, copy.getExport().getReplica()));
       detail("Export", copy.getExport().getVmdk() ? "ova" : "qcow2");
     } else {
-      target(copy.getTask().isEmpty() ? "volume:" + copy.getVolume() : copy.getTask());
+      var task = names.name(Kinds.TASK, copy.getTask());
+      target(task.isEmpty() ? "volume:" + copy.getVolume() : task);
       detail(copy.getInward() ? "CopyTo" : "CopyFrom", copy.getPath());
     }
-    detail("Node", copy.getNodeName());
+    node("Node", copy.getNodeName().isEmpty() ? copy.getNode() : copy.getNodeName());
   }
 
   /// Arguments often hold passwords, also when a user quotes the whole command by mistake.
@@ -327,6 +436,17 @@ final class AuditEntry {
   private void target(@Nullable String name) {
     if (name != null && !name.isEmpty()) {
       record.setTarget(TokenCredential.withoutSecrets(name));
+    }
+  }
+
+  private void node(String name, String ref) {
+    nodes(name, List.of(ref));
+  }
+
+  /// Adds the names of nodes, unless the record already has this detail.
+  private void nodes(String name, List<String> refs) {
+    if (record.getDetailsList().stream().noneMatch(each -> each.startsWith(name + "="))) {
+      detail(name, names.names(Kinds.NODE, refs));
     }
   }
 

@@ -46,7 +46,7 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
   private final RotatingFiles refusals;
   private final RotatingFiles logins;
   private final LabeledCounter outcomes =
-      new LabeledCounter("outcome", "done", "begun", "refused", "failed", "unknown");
+      new LabeledCounter("outcome", "done", "begun", "previewed", "refused", "failed", "unknown");
   private final LongAdder lost = new LongAdder();
   private volatile boolean failing;
 
@@ -187,10 +187,21 @@ public final class FileAuditLog implements AuditLog, AutoCloseable {
         && any(query.getUsersList(), user -> words(record.getUser()).contains(words(user)))
         && any(
             query.getActionsList(), action -> (record.getAction() + ".").startsWith(action + "."))
-        && any(
-            query.getTargetsList(),
-            target -> target.equals(record.getTarget()) || target.equals(record.getId()))
+        && any(query.getTargetsList(), target -> mentions(record, target))
         && any(query.getOutcomesList(), record.getOutcome()::equals);
+  }
+
+  /// Whether the name is the record's target, or is among the values of a detail, as in `To=w1`.
+  private static boolean mentions(AuditRecord record, String name) {
+    return name.equals(record.getId())
+        || lists(record.getTarget(), name)
+        || record.getDetailsList().stream()
+            .map(detail -> detail.split("=", 2))
+            .anyMatch(parts -> parts.length == 2 && lists(parts[1], name));
+  }
+
+  private static boolean lists(String values, String name) {
+    return ("," + values + ",").contains("," + name + ",");
   }
 
   private static String words(String user) {

@@ -59,6 +59,17 @@ final class FileAuditLogTest {
   }
 
   @Test
+  void theTargetFilterFindsNamesInTheDetails() throws IOException {
+    try (var log = open()) {
+      log.record(change("data").addDetails("From=w1").addDetails("To=w2"));
+      log.record(change("cluster").addDetails("Nodes=w10,w2"));
+      log.record(change("w1"));
+      assertThat(targets(log, all().addTargets("w1"))).containsExactly("data", "w1");
+      assertThat(targets(log, all().addTargets("w2"))).containsExactly("data", "cluster");
+    }
+  }
+
+  @Test
   void aClientsTextIsBoundedAndForgesNoLine() throws IOException {
     try (var log = open()) {
       log.record(change("a\"}\n{\033[2K"));

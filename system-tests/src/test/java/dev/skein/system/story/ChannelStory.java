@@ -56,6 +56,7 @@ abstract class ChannelStory {
       shown.append(cli.ok("audit")).append(bundle());
       assertThat(shown.toString())
           .contains("channel.create", "alert_channel create", "\"Receiver\":\"http://127.0.0.1\"")
+          .containsPattern("alert.test +failed: not sent +Sent=good NotSent=bad")
           .doesNotContain(SECRET);
 
       cli.ok(words("alert channel rm good bad"));

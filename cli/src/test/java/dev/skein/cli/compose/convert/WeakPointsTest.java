@@ -3,7 +3,6 @@ package dev.skein.cli.compose.convert;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import com.google.gson.Gson;
 import dev.skein.common.text.LetterCase;
 import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
@@ -27,19 +26,15 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.snakeyaml.engine.v2.api.Load;
-import org.snakeyaml.engine.v2.api.LoadSettings;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /// Compose files through the real reader, admission and planners, and the weak points that result.
 class WeakPointsTest {
-  private static final Pattern STEP = Pattern.compile("\"([^\"]+)\"|[^.\"]+");
   private static final String CHECKED = "image: a, healthcheck: {test: [CMD, ok], interval: 1s}";
 
   @TempDir Path directory;
@@ -100,13 +95,48 @@ class WeakPointsTest {
             "services.\"api.v1\".x-skein.autoscale.min: 2",
             "services.db.deploy.placement.constraints: [\"node.role==manager\"]");
 
-    deploy(applied(file, lines));
+    deploy(pasted(file, points()));
     assertThat(kinds()).containsExactly("no-standby db");
     assertThat(point("no-standby db").getAdvice()).contains("no complete copy yet");
     completeStandbys();
     assertThat(kinds()).isEmpty();
     assertThat(service("db").getSpec().getTaskTemplate().getRestartPolicy().getCondition())
         .isEqualTo(RestartCondition.RESTART_CONDITION_ON_FAILURE);
+  }
+
+  /// Covers each kind that has lines. The last rows have settings that merging alone would keep.
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          no-standby        | volumes: [data:/data]
+          no-failover       | volumes: [data:/data], x-skein: {standby: true}
+          no-backup         | volumes: [data:/data]
+          no-restart        | restart: "no"
+          no-restart        | restart: "on-failure:3"
+          one-replica       | deploy: {replicas: 1}
+          one-replica       | x-skein: {autoscale: {max: 1, target_cpu: 50%}}
+          no-health-check   | ports: ["80:80"]
+          restart-delay     | volumes: [data:/data]
+          slow-health-check | healthcheck: {test: [CMD, ok], interval: 15s}
+          pinned            | deploy: {placement: {constraints: [node.hostname==m2]}}
+          no-health-check   | ports: ["80:80"], healthcheck: {disable: true}
+          """)
+  void pastingTheYamlAtTheEndOfTheFileRemovesTheWeakPoint(String kind, String settings)
+      throws Exception {
+    addRepository();
+    var file = "services: {my.app: {image: a, %s}}\nvolumes: {data: {}}\n".formatted(settings);
+    deploy(file);
+
+    var fixed = Converted.of(directory, pasted(file, List.of(point(kind + " my-app"))));
+    assertThat(fixed.errors()).isEmpty();
+    assertThat(fixed.warnings()).isEqualTo(Converted.of(directory, file).warnings());
+    cluster.deploy(fixed);
+    if (kind.equals("no-standby")) {
+      completeStandbys();
+    }
+    assertThat(kinds()).doesNotContain(kind + " my-app");
   }
 
   @Test
@@ -196,7 +226,7 @@ class WeakPointsTest {
         .containsExactly(
             "services.plain.healthcheck.start_interval: 1s",
             "services.plain.healthcheck.start_period: 5m0s");
-    deploy(applied(file, lines().stream().filter(line -> line.contains("healthcheck")).toList()));
+    deploy(pasted(file, List.of(plain, point("slow-health-check patient"))));
     assertThat(kinds()).noneMatch(kind -> kind.startsWith("slow-health-check"));
   }
 
@@ -303,7 +333,7 @@ class WeakPointsTest {
     // Without a repository, a deployment with a schedule would be refused.
     assertThat(point("no-backup writer").getComposeList()).isEmpty();
     assertThat(point("no-backup writer").getAdvice()).contains("skein volume repository add");
-    deploy(applied(file, point("no-standby writer").getComposeList()));
+    deploy(pasted(file, List.of(point("no-standby writer"))));
     completeStandbys();
     assertThat(kinds()).containsExactly("no-backup writer");
   }
@@ -418,30 +448,8 @@ class WeakPointsTest {
     }
   }
 
-  /// Puts each line's value at its path, without any knowledge of Compose.
-  private static String applied(String file, List<String> lines) {
-    var yaml = new Load(LoadSettings.builder().build());
-    var root = mapping(yaml.loadFromString(file));
-    for (var line : lines) {
-      var colon = line.indexOf(": ");
-      var path =
-          STEP.matcher(line.substring(0, colon))
-              .results()
-              .map(step -> Objects.requireNonNullElse(step.group(1), step.group()))
-              .toList();
-      var parent = root;
-      for (var key : path.subList(0, path.size() - 1)) {
-        parent = mapping(parent.computeIfAbsent(key, _ -> new LinkedHashMap<String, Object>()));
-      }
-      parent.put(path.getLast(), yaml.loadFromString(line.substring(colon + 2)));
-    }
-    var text = new StringBuilder();
-    root.forEach((key, value) -> text.append(key + ": " + new Gson().toJson(value) + "\n"));
-    return text.toString();
-  }
-
-  @SuppressWarnings("unchecked") // The keys of a Compose file are texts.
-  private static Map<String, Object> mapping(Object value) {
-    return (Map<String, Object>) value;
+  /// Adds the YAML of each weak point to the end of the file.
+  private static String pasted(String file, List<WeakPoint> points) {
+    return file + String.join("", points.stream().map(WeakPoint::getYaml).toList());
   }
 }

@@ -56,7 +56,7 @@ public record AuditEndpoints(DaemonMonitor monitor) {
         AuditOutcome.getDescriptor().findValueByName("AUDIT_OUTCOME_" + LetterCase.upper(word));
     if (known == null) {
       throw ApiException.badRequest(
-          "invalid filter 'outcome=%s': use one of done, begun, refused, failed, unknown"
+          "invalid filter 'outcome=%s': use one of done, begun, previewed, refused, failed, unknown"
               .formatted(word));
     }
     return AuditOutcome.valueOf(known);

@@ -85,7 +85,7 @@ final class AlertPolicy {
         unmuted.stream()
             .filter(it -> !present.contains(it.getCausedBy()) && isNews(it, told, failing, wall))
             .toList();
-    var ended = told.values().stream().filter(this::hasEnded).toList();
+    var ended = findEnded(told);
     if (ended.isEmpty() && unknown.stream().noneMatch(it -> hasLasted(it, after))) {
       return status;
     }
@@ -103,6 +103,7 @@ final class AlertPolicy {
     var begunIds = ids(begun);
     var followers = unmuted.stream().filter(it -> begunIds.contains(it.getCausedBy()));
     var listed = Stream.concat(begun.stream(), followers).toList();
+    rememberDependents(listed.stream().limit(LISTED_MAX).skip(begun.size()).toList(), told);
     var message = merged(blank.get(), status.getPending(), listed, recovered);
     return status.toBuilder().clearTold().addAllTold(told.values()).setPending(message).build();
   }
@@ -131,12 +132,13 @@ final class AlertPolicy {
   }
 
   /// A problem that the channel knows is news again only if it has become a failure, if it is
-  /// another event, or if a reminder is due.
+  /// another event, if it has outlasted its cause, or if a reminder is due.
   private static boolean isNews(
       Problem problem, Map<String, ToldProblem> told, Set<String> failing, Instant wall) {
     var entry = told.get(problem.getId());
     return entry == null
         || entry.hasEndedAt()
+        || isDependent(entry)
         || (!isEvent(problem) && isReminderDue(entry.getProblem(), wall))
         || (isEvent(problem) && !problem.getCause().equals(entry.getProblem().getCause()))
         || (failing.contains(problem.getId())
@@ -149,6 +151,28 @@ final class AlertPolicy {
     return told.hasMutedUntil()
         ? !wall.isBefore(Times.instant(told.getMutedUntil()))
         : told.hasSince() && !wall.isBefore(Times.instant(told.getSince()).plus(REMINDER));
+  }
+
+  /// Whether the channel knows the problem only as the effect of another.
+  private static boolean isDependent(ToldProblem entry) {
+    return !entry.getProblem().getCausedBy().isEmpty();
+  }
+
+  /// Returns the entries whose recovery is due, with the causes first. A dependent problem doesn't
+  /// recover before its cause, because no message would report its return.
+  private List<ToldProblem> findEnded(Map<String, ToldProblem> told) {
+    var causes = told.values().stream().filter(it -> !isDependent(it) && hasEnded(it));
+    var dependents =
+        told.values().stream()
+            .filter(it -> isDependent(it) && sightings.goneFor(it.getProblem().getId()) != null)
+            .filter(it -> {
+              var cause = told.get(it.getProblem().getCausedBy());
+              if (cause == null || cause.hasEndedAt() || isEvent(cause.getProblem())) {
+                return hasEnded(it);
+              }
+              return hasEnded(cause);
+            });
+    return Stream.concat(causes, dependents).toList();
   }
 
   private boolean hasEnded(ToldProblem entry) {
@@ -166,12 +190,17 @@ final class AlertPolicy {
   /// Records the end of a problem, and returns the problem as a recovery shows it.
   private Problem end(ToldProblem entry, Map<String, ToldProblem> told, Instant wall) {
     var id = entry.getProblem().getId();
-    told.put(
-        id,
-        entry.toBuilder()
-            .setProblem(Problem.newBuilder().setId(id))
-            .setEndedAt(Times.timestamp(wall))
-            .build());
+    if (isDependent(entry)) {
+      // Only a problem that was reported on its own counts as flapping when it returns.
+      told.remove(id);
+    } else {
+      told.put(
+          id,
+          entry.toBuilder()
+              .setProblem(Problem.newBuilder().setId(id))
+              .setEndedAt(Times.timestamp(wall))
+              .build());
+    }
     var gone = sightings.goneFor(id);
     var until = gone == null ? wall : wall.minus(gone);
     return entry.getProblem().toBuilder()
@@ -186,7 +215,7 @@ final class AlertPolicy {
     var bytes = told.values().stream().mapToInt(ToldProblem::getSerializedSize).sum();
     var remembered = new ArrayList<Problem>();
     for (var problem : problems) {
-      var brief = problem.toBuilder().clearText().clearRepair();
+      var brief = problem.toBuilder().clearText().clearRepair().clearCausedBy();
       brief.setMutedUntil(Times.timestamp(wall.plus(REMINDER)));
       if (told.size() >= CAUSES_MAX && !isEvent(problem)) {
         brief.clearCause();
@@ -206,6 +235,26 @@ final class AlertPolicy {
       }
     }
     return remembered;
+  }
+
+  /// Records the dependent problems that a message lists, so that a later one lists their recovery.
+  private static void rememberDependents(List<Problem> problems, Map<String, ToldProblem> told) {
+    var bytes = told.values().stream().mapToInt(ToldProblem::getSerializedSize).sum();
+    for (var problem : problems) {
+      var earlier = told.get(problem.getId());
+      if (isEvent(problem) || (earlier != null && !earlier.hasEndedAt() && !isDependent(earlier))) {
+        continue;
+      }
+      var brief = problem.toBuilder().clearText().clearRepair();
+      if (told.size() >= CAUSES_MAX) {
+        brief.clearCause();
+      }
+      var entry = ToldProblem.newBuilder().setProblem(brief).build();
+      bytes += entry.getSerializedSize();
+      if (bytes <= TOLD_BYTES_MAX) {
+        told.put(problem.getId(), entry);
+      }
+    }
   }
 
   /// A message that could not be sent takes up the news, so an outage of a receiver loses nothing.

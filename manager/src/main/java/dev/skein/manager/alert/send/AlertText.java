@@ -31,22 +31,32 @@ final class AlertText {
   private final AlertMessage message;
 
   /// Each cause, with the problems that follow from it.
-  private final Map<Problem, List<Problem>> causes = new LinkedHashMap<>();
+  private final Map<Problem, List<Problem>> causes;
+
+  /// The same for the problems that have ended.
+  private final Map<Problem, List<Problem>> recoveries;
 
   AlertText(AlertMessage message) {
     this.message = message;
+    causes = groupByCause(message.getProblemsList());
+    recoveries = groupByCause(message.getRecoveredList());
+  }
+
+  private static Map<Problem, List<Problem>> groupByCause(List<Problem> problems) {
+    var groups = new LinkedHashMap<Problem, List<Problem>>();
     var byId = new LinkedHashMap<String, Problem>();
-    message.getProblemsList().forEach(problem -> byId.put(problem.getId(), problem));
+    problems.forEach(problem -> byId.put(problem.getId(), problem));
     for (var problem : byId.values()) {
       var cause = problem;
       for (var steps = 0; steps < byId.size(); steps++) {
         cause = byId.getOrDefault(cause.getCausedBy(), cause);
       }
-      var followers = causes.computeIfAbsent(cause, _ -> new ArrayList<>());
+      var followers = groups.computeIfAbsent(cause, _ -> new ArrayList<>());
       if (!cause.equals(problem)) {
         followers.add(problem);
       }
     }
+    return groups;
   }
 
   /// Returns one line that names the cluster and the first problem.
@@ -56,7 +66,7 @@ final class AlertText {
       parts.add(ids(List.copyOf(causes.keySet()), 1));
     }
     if (message.getRecoveredCount() > 0) {
-      parts.add(ids(message.getRecoveredList(), 1) + " ended");
+      parts.add(ids(List.copyOf(recoveries.keySet()), 1) + " ended");
     }
     if (message.hasOutdatedImages()) {
       var rows = message.getOutdatedImages().getServicesList();
@@ -127,7 +137,8 @@ final class AlertText {
     }
     causes.forEach((cause, followers) ->
         paragraphs.add(new Paragraph(begun(cause, followers), 1 + followers.size())));
-    message.getRecoveredList().forEach(each -> paragraphs.add(new Paragraph(ended(each), 1)));
+    recoveries.forEach((cause, followers) ->
+        paragraphs.add(new Paragraph(ended(cause, followers), 1 + followers.size())));
     return paragraphs;
   }
 
@@ -148,14 +159,18 @@ final class AlertText {
     return String.join("\n", lines);
   }
 
-  private String ended(Problem problem) {
+  private String ended(Problem problem, List<Problem> followers) {
     var text = "Ended: " + UserText.oneLine(problem.getId());
     if (problem.hasSince()) {
       var end = problem.hasUntil() ? problem.getUntil() : message.getTime();
       text += ", after " + length(end.getSeconds() - problem.getSince().getSeconds());
     }
-    var cause = problem.getCause();
-    return cause.isEmpty() ? text : text + "\nThe problem was: " + UserText.oneLine(cause);
+    if (!problem.getCause().isEmpty()) {
+      text += "\nThe problem was: " + UserText.oneLine(problem.getCause());
+    }
+    return followers.isEmpty()
+        ? text
+        : text + "\nAlso ended: " + ids(followers, FOLLOWERS_SHOWN) + ".";
   }
 
   private static String length(long seconds) {

@@ -10,6 +10,7 @@ import dev.skein.proto.v1.IssueCertificateRequest;
 import dev.skein.proto.v1.IssueCertificateResponse;
 import dev.skein.proto.v1.JoinRaftRequest;
 import dev.skein.proto.v1.MembershipGrpc;
+import dev.skein.state.ClusterState;
 import io.grpc.ForwardingServerCall.SimpleForwardingServerCall;
 import io.grpc.ForwardingServerCallListener.SimpleForwardingServerCallListener;
 import io.grpc.Grpc;
@@ -19,6 +20,7 @@ import io.grpc.ServerCallHandler;
 import io.grpc.Status;
 import java.net.InetSocketAddress;
 import java.util.Map;
+import java.util.function.Supplier;
 
 /// Records what other nodes ask of this manager: calls that it refuses, and changes of membership.
 /// Users' changes are recorded by the daemon that took the request. Thread-safe.
@@ -30,20 +32,29 @@ public final class CallAudit {
           MembershipGrpc.getLeaveRaftMethod().getFullMethodName(), "manager.leave");
 
   private final AuditLog log;
+  private final Supplier<ClusterState> state;
   private final LabeledCounter refusals =
       new LabeledCounter("reason", "denied", "unauthenticated", "limit", "invalid");
 
-  public CallAudit(AuditLog log) {
+  public CallAudit(AuditLog log, Supplier<ClusterState> state) {
     this.log = log;
+    this.state = state;
   }
 
   /// Records a call that did not reach its service.
   void refused(ServerCall<?, ?> call, Caller caller, Status status) {
-    failed(
+    var record =
         begin(call, caller)
             .setAction("rpc.call")
-            .setTarget(call.getMethodDescriptor().getFullMethodName()),
-        status);
+            .setTarget(call.getMethodDescriptor().getFullMethodName());
+    var hostname = hostname(caller);
+    failed(hostname.isEmpty() ? record : record.addDetails("Node=" + hostname), status);
+  }
+
+  /// Returns an empty name if the caller is anonymous, or is no longer a member.
+  private String hostname(Caller caller) {
+    var node = state.get().node(caller.nodeId());
+    return node == null ? "" : node.getDescription().getHostname();
   }
 
   /// Makes `next` record the call if it may change the membership.
@@ -54,8 +65,8 @@ public final class CallAudit {
       return next;
     }
     return (started, headers) -> {
-      var watched =
-          new Watched<>(started, begin(call, caller).setAction(action).setId(caller.nodeId()));
+      var record = begin(call, caller).setAction(action).setId(caller.nodeId());
+      var watched = new Watched<>(started, record.setTarget(hostname(caller)));
       return new SimpleForwardingServerCallListener<>(next.startCall(watched, headers)) {
         @Override
         public void onMessage(Q request) {

@@ -59,7 +59,7 @@ public final class WeakPoints {
     oneManager(state).ifPresent(found::add);
     noAlerts(state, now).ifPresent(found::add);
     return found.stream()
-        .map(WeakPoint.Builder::build)
+        .map(point -> point.setYaml(ComposeOverride.toYaml(point.getComposeList())).build())
         .sorted(Comparator.comparing(WeakPoint::getKind))
         .toList();
   }

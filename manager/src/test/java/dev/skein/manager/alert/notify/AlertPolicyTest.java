@@ -165,7 +165,35 @@ class AlertPolicyTest {
     // The replicas need some time after their node is back.
     pass(20, service("s1", ""));
     pass(600);
-    assertThat(messages()).hasSize(2).last().isEqualTo("-w1");
+    assertThat(messages()).hasSize(2).last().isEqualTo(messages().getFirst().replace('+', '-'));
+  }
+
+  @Test
+  void eachProblemThatAMessageListsIsLaterListedAsRecovered() {
+    var cause = node("w1").getId();
+    pass(60, node("w1"), service("web", cause), service("db", cause), service("queue", cause));
+    pass(600, node("w1"), service("db", cause), service("queue", cause));
+    pass(20, service("db", ""));
+    pass(600);
+    assertThat(messages()).containsExactly("+w1+web+db+queue", "-w1-web-db-queue");
+    assertThat(sent.getLast().getRecovered(1).getCausedBy()).isEqualTo(cause);
+  }
+
+  @Test
+  void aDependentProblemThatBrieflyOutlastsItsCauseRecoversLater() {
+    pass(60, node("w1"), service("db", node("w1").getId()));
+    pass(20);
+    pass(12, service("db", ""));
+    pass(60);
+    assertThat(messages()).containsExactly("+w1+db", "-w1", "-db");
+  }
+
+  @Test
+  void aNewLeaderReportsTheRecoveryOfDependentProblems() {
+    pass(60, node("w1"), service("db", node("w1").getId()));
+    policy = new AlertPolicy(AFTER);
+    pass(60);
+    assertThat(messages()).containsExactly("+w1+db", "-w1-db");
   }
 
   @Test
@@ -173,13 +201,16 @@ class AlertPolicyTest {
     pass(60, node("w1"), service("db", node("w1").getId()));
     pass(60, service("db", ""));
     assertThat(messages()).containsExactly("+w1+db", "+db-w1");
+    pass(60);
+    assertThat(messages()).containsExactly("+w1+db", "+db-w1", "-db");
   }
 
   @Test
   void aKnownProblemDoesNotRecoverByGettingACause() {
     pass(60, service("db", ""));
     pass(600, node("w1"), service("db", node("w1").getId()));
-    assertThat(messages()).containsExactly("+db", "+w1+db");
+    pass(600, service("db", ""));
+    assertThat(messages()).containsExactly("+db", "+w1+db", "-w1");
   }
 
   @Test
@@ -211,6 +242,8 @@ class AlertPolicyTest {
       pass(60, web, route);
     }
     assertThat(messages()).containsExactly("+web", "+web+a.test");
+    pass(60);
+    assertThat(messages()).last().isEqualTo("-web-a.test");
   }
 
   @Test

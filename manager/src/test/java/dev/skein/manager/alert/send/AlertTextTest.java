@@ -48,6 +48,22 @@ class AlertTextTest {
   }
 
   @Test
+  void aRecoveryListsItsDependentProblemsInOneLine() {
+    var ended = nodeDown().setUntil(Times.timestamp(NOW.minusSeconds(30)));
+    var dependent = service("db", "A replica is missing.").setCausedBy(ended.getId());
+    var text = new AlertText(message().addRecovered(ended).addRecovered(dependent).build());
+
+    assertThat(text.title()).isEqualTo("Skein prod: node-down/w1 ended");
+    assertThat(text.body(_ -> true))
+        .isEqualTo(
+            """
+            Ended: node-down/w1, after 12m4s
+            The problem was: Node w1 is down.
+            Also ended: replicas-failing/db.\
+            """);
+  }
+
+  @Test
   void aProblemWhoseCauseIsNotInTheMessageIsToldInFull() {
     var problem = service("web", "A replica is missing.").setCausedBy("node-down/w1");
 

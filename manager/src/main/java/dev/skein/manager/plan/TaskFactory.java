@@ -3,6 +3,7 @@ package dev.skein.manager.plan;
 import dev.skein.common.time.Times;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.manager.service.state.SingleAttempts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotData;
 import dev.skein.model.replica.Singletons;
@@ -49,11 +50,20 @@ public final class TaskFactory {
 
   /// A replacement outside of updates. It keeps the slot's revision: only the update planner
   /// changes that, and it may have stopped for a reason.
+  ///
+  /// The replacement of a task that [must not be repeated][SingleAttempts] has failed already.
   public Task.Builder successor(
       Service service, Task task, Slot slot, TaskState desired, Instant now) {
     var version =
         SpecRevisions.has(service, task) ? task.getSpecVersion() : service.getSpecVersion();
     var successor = withRestartsOf(task, create(service, slot, version, desired, now));
+    if (SingleAttempts.isUsed(service, task)) {
+      var failed = status(TaskState.TASK_STATE_FAILED, "not repeated", now);
+      return successor
+          .setNodeId(task.getNodeId())
+          .setDesiredState(TaskState.TASK_STATE_RUNNING)
+          .setStatus(failed.setErr(SingleAttempts.error(task)));
+    }
     return SlotData.passOn(service, task, successor);
   }
 

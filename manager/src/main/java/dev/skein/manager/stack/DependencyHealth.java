@@ -1,13 +1,19 @@
 package dev.skein.manager.stack;
 
 import dev.skein.common.time.Times;
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.RequirementsCache;
+import dev.skein.manager.route.state.RouteReadiness;
 import dev.skein.manager.service.query.Convergence;
+import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.ConvergenceRequest;
+import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.SlotProgress;
@@ -29,6 +35,9 @@ final class DependencyHealth {
   /// Failures in one slot after which a deployment gives up.
   private static final int FAILURES_MAX = 3;
 
+  /// A task that has failed after a longer run is not in a crash loop.
+  private static final Duration CRASH_LOOP_RUN_MAX = Duration.ofMinutes(2);
+
   /// A rollback is judged here, because only one of the deployment's own update is a failure.
   private static final ConvergenceRequest REQUEST =
       ConvergenceRequest.newBuilder().setRollback(true).build();
@@ -39,6 +48,11 @@ final class DependencyHealth {
   /// The tasks with the present spec; of a job, those of its present run.
   private final List<Task> tasks;
 
+  /// What is left of the time for which restarted tasks are watched.
+  private final Duration recoveredIn;
+
+  private final boolean isUnready;
+
   DependencyHealth(ClusterState state, Service service, Instant now) {
     this.service = service;
     this.convergence = Convergence.of(state, service, REQUEST, now);
@@ -48,13 +62,47 @@ final class DependencyHealth {
             .filter(task -> JobRuns.isPresent(service, task))
             .filter(task -> revisions.isUpToDate(task, state.node(task.getNodeId())))
             .toList();
+    var running = tasks.stream().filter(task -> DisruptionBudget.isAvailable(task, state)).toList();
+    this.recoveredIn =
+        running.stream()
+            .filter(task -> task.getRestarts() > 0 || task.getRestartStreak() > 0)
+            .map(task -> watchLeft(state, task, now))
+            .reduce(Duration.ZERO, DependencyHealth::longer);
+    var readiness = new RouteReadiness(state, service, now);
+    this.isUnready = running.stream().anyMatch(task -> readiness.failure(task) != null);
   }
 
-  /// Counts no repeated failures: see [#failingTask].
+  /// A restarted task has recovered once it has outlived the failed one by the monitor period.
+  private Duration watchLeft(ClusterState state, Task task, Instant now) {
+    var history = SlotHistory.of(state, Slot.of(task)).tasks();
+    var at = history.indexOf(task);
+    var failed = at > 0 ? history.get(at - 1) : null;
+    if (failed == null || !TaskStates.hasFailed(failed) || !failed.hasRunningSince()) {
+      return Duration.ZERO;
+    }
+    var ran = Times.instant(failed.getRunningSince()).until(Times.instant(failed.getUpdatedAt()));
+    if (ran.compareTo(CRASH_LOOP_RUN_MAX) > 0) {
+      return Duration.ZERO;
+    }
+    var watch = ran.plus(Defaults.updateMonitor(service.getSpec().getUpdateConfig()));
+    return now.until(new RecordedWait(Times.instant(task.getRunningSince()), watch).end(now));
+  }
+
+  private static Duration longer(Duration one, Duration other) {
+    return one.compareTo(other) >= 0 ? one : other;
+  }
+
+  /// Counts no repeated failures: see [#failingTask]. Nor does it count a failed readiness check,
+  /// which is no reason to replace a task or to hold up a dependent service: see [#status].
   StackServiceState state() {
+    if (hasFailedReadiness()) {
+      return StackServiceState.STACK_SERVICE_STATE_VERIFYING;
+    }
     return switch (convergence.getState()) {
       case CONVERGENCE_STATE_CONVERGED, CONVERGENCE_STATE_IDLE ->
-          StackServiceState.STACK_SERVICE_STATE_DONE;
+          recoveredIn.isPositive()
+              ? StackServiceState.STACK_SERVICE_STATE_VERIFYING
+              : StackServiceState.STACK_SERVICE_STATE_DONE;
       case CONVERGENCE_STATE_VERIFYING ->
           convergence.getRollingBack()
               ? StackServiceState.STACK_SERVICE_STATE_STARTING
@@ -69,7 +117,7 @@ final class DependencyHealth {
     var problems = convergence.getSlotsList().stream().map(SlotProgress::getProblem);
     return StackServiceStatus.newBuilder()
         .setName(service.getSpec().getName())
-        .setState(state())
+        .setState(hasFailedReadiness() ? StackServiceState.STACK_SERVICE_STATE_FAILED : state())
         .setAchievedTasks(convergence.getAchievedTasks())
         .setWantedTasks(convergence.getWantedTasks())
         .setMessage(
@@ -81,6 +129,9 @@ final class DependencyHealth {
 
   /// The convergence explains at length why no task runs, which is no news once the work is done.
   private String message() {
+    if (recoveredIn.isPositive() && convergence.getMessage().isEmpty()) {
+      return "a task has failed: waits for its replacement to run for longer";
+    }
     if (state() != StackServiceState.STACK_SERVICE_STATE_DONE || service.getStopped()) {
       return convergence.getMessage();
     }
@@ -97,12 +148,24 @@ final class DependencyHealth {
   /// Whether its tasks are stable, and only a route or a guest is still awaited.
   boolean awaitsAnswer() {
     return (convergence.getRouteUnanswered() || convergence.getGuestSilent())
-        && stableIn().isPositive();
+        && Times.duration(convergence.getStableIn()).isPositive();
+  }
+
+  /// Whether a task fails its readiness check, or has crashed recently.
+  boolean isInDoubt() {
+    return isUnready || recoveredIn.isPositive();
+  }
+
+  /// Whether the tasks run, but one has failed its readiness check for good.
+  boolean hasFailedReadiness() {
+    return convergence.getState() == ConvergenceState.CONVERGENCE_STATE_FAILED
+        && convergence.getRouteUnanswered();
   }
 
   /// What is left of the monitoring period, or of the wait for a route.
   Duration stableIn() {
-    return Times.duration(convergence.getStableIn());
+    var left = Times.duration(convergence.getStableIn());
+    return left.isPositive() ? left : recoveredIn;
   }
 
   /// Whether each slot has started a task, which may not be healthy, or may have ended since.

@@ -92,7 +92,7 @@ final class DeploymentTracker {
       status
           .setState(STACK_SERVICE_STATE_FAILED)
           .setMessage(service.getUpdateStatus().getMessage());
-    } else if (health.awaitsAnswer() && isOverdue()) {
+    } else if (health.awaitsAnswer() && !health.isInDoubt() && isOverdue()) {
       // The timeout ends the wait for a route, and does not fail the deployment for it.
       status.setState(STACK_SERVICE_STATE_DONE);
     }
@@ -331,7 +331,7 @@ final class DeploymentTracker {
             status.getName(),
             status.getAchievedTasks(),
             status.getWantedTasks(),
-            status.getState() == STACK_SERVICE_STATE_VERIFYING
+            status.getState() == STACK_SERVICE_STATE_VERIFYING && status.getMessage().isEmpty()
                 ? " and is still monitored"
                 : status.getMessage().isEmpty()
                     ? ""

@@ -203,6 +203,7 @@ final class StopStartSteps {
     if (!service.getStopped()) {
       var health = new DependencyHealth(state, service, now);
       return health.state() == StackServiceState.STACK_SERVICE_STATE_VERIFYING
+              && !health.hasFailedReadiness()
           ? waiting(
               name,
               health.awaitsAnswer()

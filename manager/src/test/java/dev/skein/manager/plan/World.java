@@ -10,6 +10,7 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.service.Mode;
+import dev.skein.model.task.TaskImages;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Change;
@@ -280,6 +281,17 @@ public final class World {
     return report(task, TaskState.TASK_STATE_FAILED, "exit code 1");
   }
 
+  /// Answers an update's request for the images of the task's successor.
+  public World fetched(Task task, String err) {
+    var status = task.getStatus().toBuilder();
+    status
+        .getNextImagesBuilder()
+        .setUpdateStartedAt(task.getNextImages().getUpdateStartedAt())
+        .setErr(err);
+    change(ChangeSets.status(task, status.build()));
+    return this;
+  }
+
   /// Workers carry out what they were told, and planners go on from there, until nobody has
   /// anything to do at this time.
   public World work() {
@@ -295,6 +307,10 @@ public final class World {
         var next = next(task);
         if (next != null && !stuck.test(task)) {
           report(task, next, "");
+          acted = true;
+        } else if (TaskStates.isLive(task)
+            && !TaskImages.awaited(task, task.getStatus()).isEmpty()) {
+          fetched(task, "");
           acted = true;
         }
       }

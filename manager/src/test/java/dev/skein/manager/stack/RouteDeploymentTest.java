@@ -2,6 +2,7 @@ package dev.skein.manager.stack;
 
 import static dev.skein.proto.v1.DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
 import static dev.skein.proto.v1.DeploymentState.DEPLOYMENT_STATE_DEPLOYING;
+import static dev.skein.proto.v1.DeploymentState.DEPLOYMENT_STATE_FAILED;
 import static dev.skein.proto.v1.RouteProbeResult.ROUTE_PROBE_RESULT_ANSWERS;
 import static dev.skein.proto.v1.RouteProbeResult.ROUTE_PROBE_RESULT_OTHER_PROTOCOL;
 import static dev.skein.proto.v1.RouteProbeResult.ROUTE_PROBE_RESULT_REFUSES;
@@ -67,8 +68,53 @@ class RouteDeploymentTest extends StackWorld {
     return RouteProblems.of(new Observation(world.state(), Map.of(), List.of(), world.now()));
   }
 
+  private void disableHealthCheck() {
+    container("web").getHealthcheckBuilder().addTest("NONE");
+  }
+
   @Test
-  void aWrongPortIsAwaitedAndThenEndsInAWarningAndAProblem() throws Exception {
+  void aVersionThatListensOnLoopbackIsRolledBack() throws Exception {
+    start();
+    probed(result(ROUTE_PROBE_RESULT_ANSWERS));
+    finish();
+    container("web").addArgs("--bind=127.0.0.1");
+    start();
+    probed(result(ROUTE_PROBE_RESULT_REFUSES).addLoopback(8080));
+    assertThat(status(2).getState()).isEqualTo(DEPLOYMENT_STATE_FAILED);
+    assertThat(status(2).getMessage()).contains("shop.test", "only on a loopback address");
+    finish();
+    assertThat(status().getRevision()).isEqualTo(3);
+  }
+
+  @Test
+  void aServiceThatNeverListensFailsEachDeploymentAndKeepsItsTask() throws Exception {
+    start();
+    probed(result(ROUTE_PROBE_RESULT_REFUSES));
+    var task = task("web");
+    world.pass(ofSeconds(599));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYING);
+    world.pass(ofSeconds(1));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_FAILED);
+    start();
+    assertThat(status(2).getState()).isEqualTo(DEPLOYMENT_STATE_FAILED);
+    assertThat(task("web")).isEqualTo(task);
+  }
+
+  @Test
+  void aRouteThatBreaksLaterFailsNoDeploymentOfOtherServices() throws Exception {
+    start();
+    probed(result(ROUTE_PROBE_RESULT_ANSWERS));
+    finish();
+    probed(result(ROUTE_PROBE_RESULT_REFUSES).addLoopback(8080));
+    var task = task("web");
+    depend("client", "web", DependencyCondition.DEPENDENCY_CONDITION_HEALTHY);
+    deployed();
+    assertThat(task("web")).isEqualTo(task);
+  }
+
+  @Test
+  void withoutTheCheckAWrongPortEndsInAWarningAndAProblem() throws Exception {
+    disableHealthCheck();
     start();
     probed(result(ROUTE_PROBE_RESULT_REFUSES).addListening(80));
     world.pass(ofSeconds(29));
@@ -142,13 +188,14 @@ class RouteDeploymentTest extends StackWorld {
     start();
     probed(result(ROUTE_PROBE_RESULT_REFUSES));
     world.pass(ofSeconds(89));
-    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
-    assertThat(message()).contains("It may still be starting.");
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYING);
+    assertThat(message()).startsWith("waits for route shop.test");
     assertThat(problems()).isEmpty();
     world.pass(ofSeconds(1));
     assertThat(problems()).hasSize(1);
     probed(result(ROUTE_PROBE_RESULT_ANSWERS));
     assertThat(problems()).isEmpty();
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
   }
 
   @Test
@@ -168,12 +215,23 @@ class RouteDeploymentTest extends StackWorld {
     assertThat(problems().getFirst().getText()).contains("only on a loopback", "0.0.0.0:8080");
     probed(result(ROUTE_PROBE_RESULT_OTHER_PROTOCOL));
     world.pass(ofSeconds(5));
-    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_FAILED);
     assertThat(message()).contains("speaks TLS on port 8080", "option https or tls=passthrough");
   }
 
   @Test
-  void aShortTimeoutEndsTheWaitAndFailsNothing() throws Exception {
+  void aShortTimeoutFailsTheDeploymentAndNamesThePort() throws Exception {
+    file.setTimeout(Times.proto(ofSeconds(15)));
+    start();
+    probed(result(ROUTE_PROBE_RESULT_REFUSES));
+    world.pass(ofSeconds(15));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_FAILED);
+    assertThat(status().getMessage()).contains("refuses port 8080");
+  }
+
+  @Test
+  void withoutTheCheckAShortTimeoutEndsTheWaitAndFailsNothing() throws Exception {
+    disableHealthCheck();
     file.setTimeout(Times.proto(ofSeconds(15)));
     start();
     probed(result(ROUTE_PROBE_RESULT_REFUSES));

@@ -9,6 +9,7 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
@@ -18,8 +19,8 @@ import dev.skein.state.ObjectChange;
 import java.util.Set;
 import java.util.TreeSet;
 
-/// Within one iteration, a job never repeats completed work, and it never runs more tasks at once
-/// than allowed.
+/// Within one iteration, a job never repeats completed work, nor started work if its restart
+/// condition is `none`. It never runs more tasks at once than allowed.
 final class JobInvariants {
   private JobInvariants() {}
 
@@ -31,6 +32,7 @@ final class JobInvariants {
         var job = commit.after().service(after.getServiceId());
         if (job != null && JobRuns.isJob(job) && JobRuns.goesOn(job, after)) {
           whatCompletedIsNotRunAgain(after, job, commit.before());
+          whatMustNotBeRepeatedIsNot(after, job, commit.before());
           noMoreRunThanMay(job, JobRuns.iteration(after), commit.after());
         }
       }
@@ -50,6 +52,29 @@ final class JobInvariants {
               && JobRuns.iteration(other) == JobRuns.iteration(task)
               && known),
           "task %s runs again what task %s of job %s has completed",
+          task.getId(),
+          other.getId(),
+          job.getSpec().getName());
+    }
+  }
+
+  private static void whatMustNotBeRepeatedIsNot(Task task, Service job, ClusterState before) {
+    if (TaskStates.isTerminal(task.getStatus().getState())
+        || task.getSpecVersion() != job.getSpecVersion()
+        || job.getSpec().getTaskTemplate().getRestartPolicy().getCondition()
+            != RestartCondition.RESTART_CONDITION_NONE
+        // The planner can't know a policy that changed while it planned.
+        || Times.instant(job.getUpdatedAt())
+            .plus(CommitInvariants.RACE)
+            .isAfter(Times.instant(task.getCreatedAt()))) {
+      return;
+    }
+    for (var other : Slot.of(task).tasks(before)) {
+      require(
+          !(other.hasRunningSince()
+              && TaskStates.wantsToRun(other)
+              && JobRuns.iteration(other) == JobRuns.iteration(task)),
+          "task %s repeats task %s of job %s, whose restart condition is none",
           task.getId(),
           other.getId(),
           job.getSpec().getName());

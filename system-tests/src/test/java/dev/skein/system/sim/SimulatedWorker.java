@@ -760,6 +760,11 @@ final class SimulatedWorker {
             new TaskEvent.Probed(passed, passed ? "" : "exit code 1"),
             SimulatedProcess.probeTime(chance));
       }
+      case FETCH_NEXT_IMAGES ->
+          tell(
+              taskId,
+              new TaskEvent.NextImagesFetched(task.assignment().getTask().getNextImages(), ""),
+              chance.millis(1, 2_000));
       case STOP -> stop(taskId, chance.millis(1, 2_000));
       case REMOVE -> {
         processes.remove(taskId);

@@ -43,7 +43,7 @@ final class UpdateInvariant {
           update = new Update(after.getSpecVersion(), new TreeSet<>(), new TreeSet<>());
           updates.put(after.getServiceId(), update);
         }
-        if (hadAPlace(Slot.of(after), commit.before())) {
+        if (hadAPlace(Slot.of(after), commit.before()) && !followsADrain(after, commit.before())) {
           update.underWay.add(after.getId());
         }
         update.slots.add(Slot.of(after));
@@ -70,6 +70,15 @@ final class UpdateInvariant {
   private static boolean hadAPlace(Slot slot, ClusterState state) {
     return SlotHistory.of(state, slot).filling().stream()
         .anyMatch(task -> SlotHistory.mayStillRun(task, state));
+  }
+
+  /// Whether a drain has stopped the slot's task, and the update has only replaced the pending
+  /// successor. One commit can hold both steps.
+  private static boolean followsADrain(Task created, ClusterState state) {
+    return created.getWasPending()
+        && SlotHistory.of(state, Slot.of(created)).filling().stream()
+            .map(task -> state.node(task.getNodeId()))
+            .allMatch(node -> node != null && node.hasDrainStartedAt());
   }
 
   /// Whether the replacement still has no node although nothing of its slot is in its way, because

@@ -93,8 +93,8 @@ abstract class RouteStory {
     assertThat(cli.ok("service", "explain", "shop"))
         .contains("shop has a problem", "speaks TLS on port 443", "refuses port 8080");
 
-    var update = cli.run(words("service update --quiet --route-rm wrong.localhost shop")).ok();
-    assertThat(update.err()).contains("Warning: route tls.localhost does not answer");
+    assertThat(cli.fails(words("service update --quiet --route-rm wrong.localhost shop")))
+        .contains("a failed readiness check of route tls.localhost", "speaks TLS on port 443");
     assertThat(cli.run(words("service update --route-rm tls.localhost shop")).ok().err()).isEmpty();
   }
 

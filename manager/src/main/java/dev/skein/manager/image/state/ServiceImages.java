@@ -55,6 +55,7 @@ public final class ServiceImages {
                 .filter(task -> task.getId().equals(taskId))
                 .findAny())
         .flatMap(task -> auth(state.service(task.getServiceId()), task))
+        .or(() -> authForSuccessor(state, nodeId, taskId))
         .or(() ->
             VolumeStandbys.servicesOn(state, nodeId)
                 .filter(service -> service.getId().equals(taskId))
@@ -62,6 +63,23 @@ public final class ServiceImages {
                 .flatMap(service -> auth(service, service.getSpec().getTaskTemplate())))
         .or(() -> RegistryCopies.login(state, nodeId, taskId))
         .orElse(RegistryAuth.getDefaultInstance());
+  }
+
+  /// The login for the images that the node fetches before an update stops the task.
+  private static Optional<RegistryAuth> authForSuccessor(
+      ClusterState state, String nodeId, String taskId) {
+    var task = state.task(taskId);
+    var service = task == null ? null : state.service(task.getServiceId());
+    if (task == null
+        || service == null
+        || !task.getNodeId().equals(nodeId)
+        || !TaskStates.isLive(task)) {
+      return Optional.empty();
+    }
+    return TaskImages.awaited(task, task.getStatus()).stream()
+        .findFirst()
+        .filter(ImageName::isValid)
+        .map(name -> service.getRegistryAuthsMap().get(ImageName.parse(name).host()));
   }
 
   private static boolean awaitsImage(Task task) {

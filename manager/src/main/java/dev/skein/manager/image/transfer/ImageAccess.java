@@ -62,7 +62,9 @@ final class ImageAccess {
 
   private Stream<String> images(Task task) {
     var revision = SpecRevisions.of(state, task);
-    return revision == null ? Stream.empty() : TaskImages.of(revision.getTask()).stream();
+    return Stream.concat(
+        revision == null ? Stream.empty() : TaskImages.of(revision.getTask()).stream(),
+        TaskImages.awaited(task, task.getStatus()).stream());
   }
 
   private void add(ImageName name) {

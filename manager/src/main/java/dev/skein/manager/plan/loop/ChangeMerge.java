@@ -126,6 +126,7 @@ final class ChangeMerge {
         || TaskStates.isBefore(after.getDesiredState(), before.getDesiredState())
         || before.getVolumesMoved() != after.getVolumesMoved()
         || before.getLeaseWithheld() != after.getLeaseWithheld()
+        || !before.getNextImages().equals(after.getNextImages())
         || !before.getFailuresList().equals(after.getFailuresList())
         || !before.getAttachmentsList().equals(after.getAttachmentsList())
         || !before.getGenericResourcesList().equals(after.getGenericResourcesList())) {

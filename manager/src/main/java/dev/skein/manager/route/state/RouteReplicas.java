@@ -26,7 +26,8 @@ import org.jspecify.annotations.Nullable;
 /// @param tasks the tasks to which the proxies send requests
 public record RouteReplicas(ClusterState state, Service service, List<Task> tasks, Instant now) {
   /// How long a task may refuse a route's port if it seems to be up: it listens on another port, or
-  /// has passed its health check. Deployments wait as long for any task.
+  /// has passed its health check. Deployments wait as long for a task that has no [RouteReadiness]
+  /// check.
   public static final Duration PATIENCE = Duration.ofSeconds(30);
 
   /// How long a task may refuse a route's port if nothing says that it is up.
@@ -60,9 +61,10 @@ public record RouteReplicas(ClusterState state, Service service, List<Task> task
   /// The tasks that are known not to answer. A backup's freeze is no fault. No task answers while
   /// the route's authenticator does not.
   public List<Task> silent(Route route) {
-    if (AuthenticatorFault.of(this, route) != null) {
-      return tasks;
-    }
+    return AuthenticatorFault.of(this, route) != null ? tasks : failingProbe(route);
+  }
+
+  private List<Task> failingProbe(Route route) {
     return tasks.stream()
         .filter(task -> !task.hasFrozenUntil() && isFault(probe(task, route)))
         .toList();
@@ -78,10 +80,12 @@ public record RouteReplicas(ClusterState state, Service service, List<Task> task
       return RedirectLoops.fault(state, route);
     }
     var ofAuthenticator = AuthenticatorFault.of(this, route);
-    if (ofAuthenticator != null) {
-      return ofAuthenticator;
-    }
-    var silent = silent(route);
+    return ofAuthenticator != null ? ofAuthenticator : faultOfReplicas(route);
+  }
+
+  /// As [#fault], but only for what the probes of the tasks have found.
+  @Nullable RouteFault faultOfReplicas(Route route) {
+    var silent = failingProbe(route);
     var first =
         silent.stream()
             .min(
@@ -119,13 +123,18 @@ public record RouteReplicas(ClusterState state, Service service, List<Task> task
   }
 
   private boolean isStarting(Task task, @Nullable RouteProbe probe) {
-    if (probe == null || !refuses(probe) || isOnLoopback(probe)) {
+    if (probe == null || isMistake(probe)) {
       return false;
     }
     var seemsUp = probe.getListeningCount() > 0 || task.getStatus().hasHealth();
     var limit = seemsUp ? PATIENCE : task.getStatus().hasVm() ? Vms.BOOT_MAX : START;
     // A time that is far ahead comes from a wrong clock, and excuses nothing.
     return Times.instant(task.getRunningSince()).until(now).abs().compareTo(limit) < 0;
+  }
+
+  /// Whether a failed probe has found something that no slow start explains.
+  static boolean isMistake(RouteProbe probe) {
+    return !refuses(probe) || isOnLoopback(probe);
   }
 
   private static boolean refuses(RouteProbe probe) {

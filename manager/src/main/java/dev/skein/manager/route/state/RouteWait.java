@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /// @param left zero once the wait is over, although the route does not answer
 public record RouteWait(String message, Duration left) {
   /// How long a node may take to report its first probe.
-  private static final Duration FIRST_PROBE = Duration.ofSeconds(10);
+  static final Duration FIRST_PROBE = Duration.ofSeconds(10);
 
   /// Returns the longest wait, or null if every route answers as far as the nodes tell.
   public static @Nullable RouteWait of(ClusterState state, RouteReplicas replicas) {
@@ -70,7 +70,7 @@ public record RouteWait(String message, Duration left) {
   }
 
   /// A beginning that is far ahead comes from a wrong clock, and delays nothing.
-  private static Duration left(Instant begin, Duration length, Instant now) {
+  static Duration left(Instant begin, Duration length, Instant now) {
     var passed = begin.until(now);
     return passed.abs().compareTo(length) < 0 ? length.minus(passed) : Duration.ZERO;
   }

@@ -7,6 +7,7 @@ import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ObjectView;
+import dev.skein.manager.route.state.RouteReadiness;
 import dev.skein.manager.route.state.RouteReplicas;
 import dev.skein.manager.route.state.RouteWait;
 import dev.skein.manager.service.reconcile.GlobalServiceSlots;
@@ -14,9 +15,12 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.vm.state.GuestSilence;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.cluster.WatchedTime;
+import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;
@@ -73,7 +77,10 @@ public final class Convergence {
 
     var answer =
         ServiceConvergence.newBuilder().setAchievedTasks(achieved.size()).setSlotCount(slots);
-    shown.stream().limit(ConvergenceRules.SLOTS_MAX).map(this::progress).forEach(answer::addSlots);
+    shown.stream()
+        .limit(ConvergenceRules.SLOTS_MAX)
+        .map(task -> progress(task, now))
+        .forEach(answer::addSlots);
     var waiting = service.getUpdateStatus().getWaiting();
     if (!waiting.isEmpty()
         && answer.getSlotsCount() < Math.min(slots, ConvergenceRules.SLOTS_MAX)) {
@@ -168,9 +175,45 @@ public final class Convergence {
     return answer.build();
   }
 
-  /// A route that does not answer prolongs the verification, and then leaves a warning. It fails
-  /// nothing, because no probe can tell a wrong port from an application that starts very slowly.
+  /// A task that fails its readiness check prolongs the verification until its progress deadline,
+  /// and then fails the service. Returns null if there is no such task.
+  private @Nullable ServiceConvergence withReadiness(
+      ServiceConvergence decided, List<Task> tasks, Instant now) {
+    var readiness = new RouteReadiness(state, service, now);
+    var patience = Defaults.updateProgressDeadline(service.getSpec().getUpdateConfig());
+    ServiceConvergence.Builder waiting = null;
+    for (var task : tasks) {
+      var failure = readiness.failure(task);
+      if (failure == null) {
+        continue;
+      }
+      var begun = WatchedTime.since(state.cluster(), Times.instant(task.getCreatedAt()));
+      var left = now.until(new RecordedWait(begun, patience).end(now));
+      var answer = decided.toBuilder().setRouteUnanswered(true);
+      // An update has its own deadline and failure action.
+      if ((failure.isMistake() || !left.isPositive()) && !UpdateStates.isReplacing(service)) {
+        return answer
+            .setState(ConvergenceState.CONVERGENCE_STATE_FAILED)
+            .setMessage("service failed due to " + failure.cause())
+            .build();
+      }
+      if (waiting == null) {
+        waiting =
+            answer
+                .setState(ConvergenceState.CONVERGENCE_STATE_VERIFYING)
+                .setStableIn(Times.proto(left.isPositive() ? left : patience))
+                .setMessage(failure.waiting());
+      }
+    }
+    return waiting == null ? null : waiting.build();
+  }
+
+  /// Any other route that does not answer prolongs the verification, and then leaves a warning.
   private ServiceConvergence withRoutes(ServiceConvergence decided, RouteReplicas replicas) {
+    var unready = withReadiness(decided, replicas.tasks(), replicas.now());
+    if (unready != null) {
+      return unready;
+    }
     var wait = RouteWait.of(state, replicas);
     if (wait == null) {
       return decided;
@@ -251,7 +294,7 @@ public final class Convergence {
     return Duration.between(since, now);
   }
 
-  private SlotProgress progress(Task task) {
+  private SlotProgress progress(Task task, Instant now) {
     var status = waitReasons.explained(task).getStatus();
     var slot = SlotProgress.newBuilder().setState(status.getState());
     if (SlotHistory.isLost(task, state)) {
@@ -261,6 +304,9 @@ public final class Convergence {
           status.getErr().isEmpty() && !JobRuns.isJob(service)
               ? lastFailure(task)
               : status.getErr());
+    } else if (UpdateStates.isReplacing(service)) {
+      var failure = new RouteReadiness(state, service, now).failure(task);
+      slot.setProblem(failure == null ? "" : failure.waiting());
     }
     return slot.build();
   }

@@ -5,7 +5,9 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.restart.RestartDecision;
+import dev.skein.manager.service.restart.RestartPlanner;
 import dev.skein.manager.service.state.ServicePorts;
+import dev.skein.manager.service.state.SingleAttempts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.singleton.state.FencedTasks;
@@ -78,7 +80,7 @@ record SlotStatusText(
     var status = task.getStatus();
     var isOver = status.getState().getNumber() >= TaskState.TASK_STATE_COMPLETE_VALUE;
     if (!isOver && SlotHistory.isLost(task, state)) {
-      return "is on node %s, which is down".formatted(node(task));
+      return "is on node %s, which is down%s".formatted(node(task), awaitedUntil(task));
     }
     if (isOver) {
       return ended(task);
@@ -99,6 +101,14 @@ record SlotStatusText(
       case TASK_STATE_STARTING -> starting(task);
       default -> running(task);
     };
+  }
+
+  private String awaitedUntil(Task lost) {
+    return SingleAttempts.isUsed(service, lost)
+        ? ": the job waits for its result until %s, and then fails, because its restart condition is none"
+            .formatted(
+                RestartPlanner.awaitedUntil(lost, state, now).truncatedTo(ChronoUnit.SECONDS))
+        : "";
   }
 
   private String waitsForAllocation(Task task) {

@@ -10,6 +10,7 @@ import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.cron.CronSchedule;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.SingleAttempts;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
@@ -171,10 +172,13 @@ public final class CronJobPlanner implements Planner {
         && (slots.any() || tasks.stream().anyMatch(task -> JobRuns.isPresent(job, task)));
   }
 
-  /// Whether the task is unfinished. A global job does not wait for tasks on a node that is down.
+  /// Whether the task is unfinished. A global job does not wait for tasks on a node that is down,
+  /// unless they must not be repeated.
   public static boolean isActive(Task task, RequirementsCache job, ClusterState state) {
     return TaskStates.wantsToRun(task)
         && JobSlots.isActive(task, job)
-        && !(task.getSlot() == 0 && SlotHistory.isLost(task, state));
+        && !(task.getSlot() == 0
+            && SlotHistory.isLost(task, state)
+            && !SingleAttempts.isUsed(job.service(), task));
   }
 }

@@ -2,6 +2,7 @@ package dev.skein.manager.service.reconcile;
 
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.SingleAttempts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.task.TaskStates;
@@ -38,11 +39,12 @@ public record GlobalServiceSlots(List<Slot> unfilled, boolean any) {
   }
 
   /// Whether no node could run a global service's task: its own node is down, or no node is
-  /// allowed.
+  /// allowed. A task whose result is awaited is not stranded.
   public static boolean isStranded(Task task, ClusterState state) {
     return task.getSlot() == 0
         && !TaskStates.isTerminal(task.getStatus().getState())
-        && (task.getNodeId().isEmpty() || SlotHistory.isLost(task, state));
+        && (task.getNodeId().isEmpty() || SlotHistory.isLost(task, state))
+        && !SingleAttempts.isAwaited(task, state);
   }
 
   static boolean isFilled(Slot slot, ClusterState state) {

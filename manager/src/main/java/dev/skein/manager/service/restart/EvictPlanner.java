@@ -12,6 +12,7 @@ import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.DisruptionBudgets;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.SingleAttempts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.WorkloadGroups;
@@ -50,7 +51,8 @@ import org.jspecify.annotations.Nullable;
 /// Tasks of jobs and of global services ignore the budget: jobs serve no clients, and global
 /// services have no other place. A drain first gives a job's started task its stop grace period to
 /// finish. It gets no signal meanwhile, because a program may exit with code 0 on the stop signal
-/// without having done its work.
+/// without having done its work. A task that [must not be repeated][SingleAttempts] gets until the
+/// deadline.
 ///
 /// If a drain moves volumes, replicas that have some keep running until a job moves them. The
 /// deadline ends their stay only when no move from the node is under way. Virtual machines stay for
@@ -220,17 +222,22 @@ public final class EvictPlanner implements Planner {
     }
 
     /// Returns until when the task may stay to finish its work. Only a job's started task on a
-    /// drained node may.
+    /// drained node may, and one that must not be repeated.
     private Instant mayFinishUntil(Task task, Node node, RequirementsCache service) {
-      if (!JobRuns.isJob(service.service())
-          || !NodeRequirements.isDrained(node)
-          || TaskStates.isBefore(task.getStatus().getState(), TaskState.TASK_STATE_STARTING)) {
+      var isOnlyAttempt = SingleAttempts.isUsed(service.service(), task);
+      if (!NodeRequirements.isDrained(node)) {
+        return isOnlyAttempt ? deadline(node, service) : now;
+      }
+      if (!isOnlyAttempt
+          && (!JobRuns.isJob(service.service())
+              || TaskStates.isBefore(task.getStatus().getState(), TaskState.TASK_STATE_STARTING))) {
         return now;
       }
-      var wait = Defaults.stopGracePeriod(service.of(task).getTask());
+      var grace = Defaults.stopGracePeriod(service.of(task).getTask());
+      var wait = isOnlyAttempt ? Defaults.drainDeadline(node.getSpec()) : grace;
       if (Reboots.isAtWork(state, node.getId())) {
         // The task must still stop, which may take another grace period, before the timeout.
-        var spare = Times.duration(Reboots.of(state).getTimeout()).minus(wait).dividedBy(2);
+        var spare = Times.duration(Reboots.of(state).getTimeout()).minus(grace).dividedBy(2);
         wait = spare.compareTo(wait) < 0 ? spare : wait;
       }
       var end = drainStart(node).plus(wait);
@@ -266,7 +273,7 @@ public final class EvictPlanner implements Planner {
         plan.wake(new DirtyKey.OfSlot(slot), finishBy);
         return;
       }
-      if (slot.isOfGlobalService()) {
+      if (slot.isOfGlobalService() && !SingleAttempts.isUsed(service.service(), task)) {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
         return;
       }

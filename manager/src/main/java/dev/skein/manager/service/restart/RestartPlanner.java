@@ -9,19 +9,23 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.RequirementsCache;
+import dev.skein.manager.route.state.RouteReadiness;
 import dev.skein.manager.service.state.DisruptionBudgets;
 import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.SingleAttempts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.singleton.state.LeaseHolders;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
@@ -44,6 +48,9 @@ public final class RestartPlanner implements Planner {
   /// replacement of a sole writer instead waits until that has stopped or its node is down.
   public static final Duration PREDECESSOR_WAIT_MAX = Duration.ofMinutes(1);
 
+  /// How long a node that is down may take to return with a job's result: enough for a reboot.
+  private static final Duration RESULT_WAIT = Duration.ofMinutes(5);
+
   private final TaskFactory tasks;
   // The slots that wait for a sole writer to stop, a lease or the disruption budget. These depend
   // on other slots, so every round examines them. This index is derived from the state.
@@ -62,6 +69,16 @@ public final class RestartPlanner implements Planner {
     slots.forEach(round::lookAtPlace);
     waited.forEach(round::lookAtPlace);
     return round.plan.build();
+  }
+
+  /// Returns until when a lost task that [must not be repeated][SingleAttempts] is awaited.
+  public static Instant awaitedUntil(Task lost, ClusterState state, Instant now) {
+    var node = state.node(lost.getNodeId());
+    if (node == null || TaskStates.isTerminal(lost.getStatus().getState())) {
+      return now;
+    }
+    var down = WatchedTime.since(state.cluster(), Times.instant(node.getStatus().getSince()));
+    return new RecordedWait(down, RESULT_WAIT).end(now);
   }
 
   /// The changed slots, and those with an ended or delayed task of a changed service: its restart
@@ -142,14 +159,17 @@ public final class RestartPlanner implements Planner {
       return known;
     }
 
-    /// Ends a task that is being replaced start-first, once its successor runs or the task has
+    /// Ends a task that is being replaced start-first, once its successor is ready or the task has
     /// ended or is lost. If the service went back to what this task runs, the update planner stops
     /// the successor instead.
     private void lookAtPredecessor(Task task, Task successor, RequirementsCache service) {
       if (service.staysFor(task, successor, state)) {
         return;
       }
-      var replaced = TaskStates.isRunning(successor) && !TaskStates.hasReturned(task);
+      var replaced =
+          TaskStates.isRunning(successor)
+              && !TaskStates.hasReturned(task)
+              && !awaitsReadiness(task, successor, service.service());
       if (replaced || TaskStates.isTerminal(task.getStatus().getState())) {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       } else if (SlotHistory.isLost(task, state)) {
@@ -159,6 +179,24 @@ public final class RestartPlanner implements Planner {
           && !SlotHistory.isLost(successor, state)) {
         stopForMove(task, service);
       }
+    }
+
+    /// Whether an update's running successor has yet to answer on its routes' ports.
+    private boolean awaitsReadiness(Task task, Task successor, Service service) {
+      if (successor.getSpecVersion() == task.getSpecVersion()
+          || UpdateStates.isRestored(state, service)) {
+        return false;
+      }
+      var readiness = new RouteReadiness(state, service, now);
+      var due = readiness.probeDue(successor);
+      if (due != null) {
+        plan.wake(new DirtyKey.OfSlot(Slot.of(task)), due);
+      } else if (readiness.failure(successor) == null) {
+        return false;
+      }
+      // The service's routes may change.
+      waiting.add(Slot.of(task));
+      return true;
     }
 
     /// Whether the successor belongs to a stop-first move of the task.
@@ -190,6 +228,10 @@ public final class RestartPlanner implements Planner {
     /// Replaces tasks of a lost node without delay. A global service keeps its task for the node's
     /// return, until the node is removed or the task is orphaned.
     private void replaceLost(Task task, Slot slot, SlotHistory history, RequirementsCache service) {
+      if (SingleAttempts.isUsed(service.service(), task)) {
+        awaitResult(task, slot, service);
+        return;
+      }
       if (slot.isOfGlobalService()) {
         if (state.node(task.getNodeId()) == null
             || task.getStatus().getState() == TaskState.TASK_STATE_ORPHANED) {
@@ -204,6 +246,20 @@ public final class RestartPlanner implements Planner {
       var successor = tasks.successor(service.service(), task, slot, desired, now).build();
       LostTaskPlanner.giveUp(task, successor, plan);
       plan.create(successor);
+    }
+
+    /// Waits for the node of a task that must not be repeated, and then fails the slot.
+    private void awaitResult(Task task, Slot slot, RequirementsCache service) {
+      var due = awaitedUntil(task, state, now);
+      if (now.isBefore(due)) {
+        plan.wake(new DirtyKey.OfSlot(slot), due);
+      } else {
+        plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+        plan.create(
+            tasks
+                .successor(service.service(), task, slot, TaskState.TASK_STATE_RUNNING, now)
+                .build());
+      }
     }
 
     private void replaceEnded(

@@ -9,6 +9,8 @@ import dev.skein.proto.v1.UpdateCode;
 import dev.skein.proto.v1.UpdateConfig;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.UpdateState;
+import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 
 /// The state of a service's update or rollback, and the spec that a rollback restores.
 public final class UpdateStates {
@@ -80,6 +82,20 @@ public final class UpdateStates {
     var state = service.getUpdateStatus().getState();
     return state == UpdateState.UPDATE_STATE_PAUSED
         || state == UpdateState.UPDATE_STATE_ROLLBACK_PAUSED;
+  }
+
+  /// Whether the current revision comes from a rollback of the service or of its stack.
+  public static boolean isRestored(ClusterState state, Service service) {
+    if (isRollingBack(service)
+        || service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED) {
+      return true;
+    }
+    var mark = service.getDeployment();
+    var stack = state.objects(Kinds.STACK).get(mark.getStackId());
+    return stack != null
+        && mark.getSpecVersion() == service.getSpecVersion()
+        && stack.getRevisionsList().stream()
+            .anyMatch(each -> each.getNumber() == mark.getRevision() && each.getRestores() > 0);
   }
 
   /// Whether a rollback goes on or is paused.

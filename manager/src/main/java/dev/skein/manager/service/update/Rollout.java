@@ -49,14 +49,18 @@ record Rollout(boolean rollback, UpdateConfig config, FailureAction action, long
     return begun.plus(Defaults.updateProgressDeadline(config));
   }
 
+  /// The number of slots in a batch.
+  long parallelism() {
+    var parallelism = Defaults.updateParallelism(config);
+    return parallelism == 0 ? Long.MAX_VALUE : parallelism;
+  }
+
   /// The number of slots that may be replaced now.
   ///
   /// @param replaced number of slots already replaced
   /// @param underWay how many of those do not run for long enough yet
   long places(long replaced, long underWay) {
-    var parallelism = Defaults.updateParallelism(config);
-    var atOnce = parallelism == 0 ? Long.MAX_VALUE : Math.max(0, parallelism - underWay);
-    return Math.min(atOnce, canariesLeft(replaced));
+    return Math.min(Math.max(0, parallelism() - underWay), canariesLeft(replaced));
   }
 
   /// The number of further slots that may be replaced before the update holds.

@@ -4,11 +4,13 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.SuccessorTrial;
+import dev.skein.manager.route.state.RouteReadiness;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.cluster.WatchedTime;
@@ -22,6 +24,7 @@ import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateState;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.time.Instant;
@@ -31,6 +34,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -50,6 +54,9 @@ final class RolloutProgress {
   private final Set<String> placeless = new HashSet<>();
   private final SuccessorTrial trial;
   private final boolean stopFirst;
+  // A rollback may be the way out of an outage, so it waits neither for ports nor for its first
+  // batch.
+  private final boolean isRestored;
   private boolean hasRun;
   private boolean dependsOnCapacity;
   private int slotCount;
@@ -68,6 +75,7 @@ final class RolloutProgress {
     this.service = service;
     this.now = now;
     this.trial = trial;
+    this.isRestored = UpdateStates.isRestored(state, service.service());
     var slots = new TreeMap<Slot, List<Task>>();
     for (var task : state.tasksOfService(service.service().getId())) {
       slots.computeIfAbsent(Slot.of(task), slot -> new ArrayList<>(2)).add(task);
@@ -75,7 +83,9 @@ final class RolloutProgress {
     slots.values().forEach(tasks -> add(SlotHistory.of(tasks)));
     outOfDate.sort(
         Comparator.comparing(
-            (SlotHistory history) -> TaskStates.isRunning(history.filling().getLast())));
+            history -> history.filling().getLast(),
+            Comparator.comparing(TaskStates::isRunning)
+                .thenComparing(Task::getSpecVersion, Comparator.reverseOrder())));
   }
 
   private void add(SlotHistory history) {
@@ -174,7 +184,8 @@ final class RolloutProgress {
     return needless;
   }
 
-  /// Slots to replace, those that do not run first.
+  /// Slots to replace: first those that do not run, then those of an update that has not finished,
+  /// which may run only between two crashes.
   List<SlotHistory> outOfDate() {
     return outOfDate;
   }
@@ -183,7 +194,7 @@ final class RolloutProgress {
     return changesAt;
   }
 
-  /// Replacements that occupy one of the update's places: not running yet, or not yet for the
+  /// Replacements that occupy one of the update's places: not ready yet, or not yet for the
   /// update's delay.
   int underWay(Rollout rollout) {
     var count = 0;
@@ -193,6 +204,39 @@ final class RolloutProgress {
       }
     }
     return count;
+  }
+
+  /// Returns how many healthy replicas may be replaced before the first batch has survived its
+  /// monitor period. A replacement that has failed, or can't show whether the revision works,
+  /// leaves its place in that batch to another.
+  ///
+  /// @param failed as [#failed] returns them
+  /// @param since when the update began or was resumed
+  long mayRisk(Rollout rollout, List<Task> failed, Instant since) {
+    if (isRestored
+        || service.service().getPromotedVersion() == service.service().getSpecVersion()) {
+      return Long.MAX_VALUE;
+    }
+    var failedSlots = failed.stream().map(Slot::of).collect(Collectors.toSet());
+    var survived = 0;
+    var watched = 0;
+    for (var task : replacements) {
+      if (failedSlots.contains(Slot.of(task))
+          || placeless.contains(task.getId())
+          || showsNothing(task)) {
+        continue;
+      }
+      if (!isReady(task)) {
+        watched += isOverdue(rollout, begun(task, since)) ? 0 : 1;
+      } else if (hasRunFor(task, rollout.monitor())) {
+        survived++;
+      } else {
+        watched++;
+      }
+    }
+    return survived >= rollout.parallelism()
+        ? Long.MAX_VALUE
+        : rollout.parallelism() - survived - watched;
   }
 
   /// The number of slots already replaced.
@@ -244,16 +288,47 @@ final class RolloutProgress {
     // A replacement that ended for good, or was itself replaced, has had its try. It may count as
     // failed, but holds nothing up: otherwise tasks that keep failing in turn would never let the
     // update end.
-    if (SlotHistory.isLost(task, state)
-        || task.getRestarts() > 0
-        || TaskStates.isTerminal(task.getStatus().getState())
-        || isExcused(task)
-        || Slot.of(task).isNowhere()) {
+    if (showsNothing(task) || task.getRestarts() > 0) {
       return true;
     }
-    return TaskStates.isRunning(task)
-        ? isPast(new RecordedWait(Times.instant(task.getRunningSince()), afterRunning).end(now))
+    return isReady(task)
+        ? hasRunFor(task, afterRunning)
         : isOverdue(rollout, Times.instant(task.getCreatedAt()));
+  }
+
+  /// Whether waiting for the task would tell nothing more about the revision.
+  private boolean showsNothing(Task task) {
+    return SlotHistory.isLost(task, state)
+        || TaskStates.isTerminal(task.getStatus().getState())
+        || isExcused(task)
+        || Slot.of(task).isNowhere();
+  }
+
+  private boolean hasRunFor(Task task, Duration time) {
+    return isPast(new RecordedWait(Times.instant(task.getRunningSince()), time).end(now));
+  }
+
+  private boolean isReady(Task task) {
+    if (!TaskStates.isRunning(task) || unready(task) != null) {
+      return false;
+    }
+    var due = checksPorts() ? readiness().probeDue(task) : null;
+    return due == null || isPast(due);
+  }
+
+  /// Returns the readiness check that a task of this revision fails, or null.
+  RouteReadiness.@Nullable Failure unready(Task task) {
+    return checksPorts() ? readiness().failure(task) : null;
+  }
+
+  /// Canaries that wait for their promotion have passed the check.
+  private boolean checksPorts() {
+    return !isRestored
+        && service.service().getUpdateStatus().getState() != UpdateState.UPDATE_STATE_CANARY;
+  }
+
+  private RouteReadiness readiness() {
+    return new RouteReadiness(state, service.service(), now);
   }
 
   /// The tasks that failed since the update began or was resumed: at most one per slot, the latest
@@ -301,13 +376,18 @@ final class RolloutProgress {
     }
     // Canaries are watched until they are promoted.
     return !task.hasRunningSince()
+        || unready(task) != null
         || rollout.hasCanaries()
         || !endedAt.isAfter(Times.instant(task.getRunningSince()).plus(rollout.monitor()));
   }
 
-  /// Whether the task did not start by its deadline. A global service's task that no node may run
-  /// fails no update.
+  /// Whether the task was not ready by its deadline, or never will be. A global service's task that
+  /// no node may run fails no update.
   private boolean isStuck(Task task, Rollout rollout, Instant since) {
+    var unready = showsNothing(task) ? null : unready(task);
+    if (unready != null) {
+      return unready.isMistake() || isOverdue(rollout, begun(task, since));
+    }
     if (task.hasRunningSince()
         || TaskStates.isTerminal(task.getStatus().getState())
         || task.getRestarts() > 0
@@ -316,9 +396,13 @@ final class RolloutProgress {
         || Slot.of(task).isNowhere()) {
       return false;
     }
-    var begun = Times.instant(task.getCreatedAt());
-    return isOverdue(rollout, begun.isBefore(since) ? since : begun)
-        && isPast(rollout.deadline(upSince()));
+    return isOverdue(rollout, begun(task, since)) && isPast(rollout.deadline(upSince()));
+  }
+
+  /// A resumed update gives its tasks a new deadline.
+  private static Instant begun(Task task, Instant since) {
+    var created = Times.instant(task.getCreatedAt());
+    return created.isBefore(since) ? since : created;
   }
 
   /// Returns since when some node has been up, or now if none is. No task can start while the only

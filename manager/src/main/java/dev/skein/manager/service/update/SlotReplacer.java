@@ -13,6 +13,7 @@ import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.NodeFailures;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -21,10 +22,11 @@ import dev.skein.state.ClusterState;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Begins the next replacements of one update. It stops a task that has a node only if a node has a
-/// place for the successor, and holds that place. Lives for one planning call.
+/// place and the [NextImages] for the successor, and holds that place. Lives for one planning call.
 final class SlotReplacer {
   /// Maximum slots of a service replaced per round.
   private static final int REPLACED_PER_ROUND = 1_000;
@@ -44,12 +46,18 @@ final class SlotReplacer {
 
   /// What keeps an update with no replacement under way from continuing.
   ///
-  /// @param placeless number of slots whose successor has no place
+  /// @param placeless number of slots whose successor has no place, or lacks its images
   /// @param reason says that of the first such slot, or else which member of a clustered workload
   ///   the update waits for; empty if there is neither
   /// @param isOverBudget whether the disruption budget keeps a slot from being replaced
-  record Obstacles(int placeless, String reason, boolean isOverBudget) {
-    static final Obstacles NONE = new Obstacles(0, "", false);
+  /// @param isFinal whether the update has failed, without a wait for its deadline
+  record Obstacles(int placeless, String reason, boolean isOverBudget, boolean isFinal) {
+    static final Obstacles NONE = new Obstacles(0, "", false, false);
+
+    /// Adds a slot that has to keep its task.
+    Obstacles and(String why) {
+      return new Obstacles(placeless + 1, placeless == 0 ? why : reason, isOverBudget, false);
+    }
   }
 
   SlotReplacer(
@@ -74,15 +82,24 @@ final class SlotReplacer {
 
   /// Replaces as many slots as are allowed now, up to the limit of a round. This round's changes
   /// trigger the next round.
-  Obstacles replaceNext(RolloutProgress slots) {
+  ///
+  /// @param mayRisk as [RolloutProgress#mayRisk] returns it
+  Obstacles replaceNext(RolloutProgress slots, long mayRisk) {
     var underWay = slots.underWay(rollout);
     var places = Math.min(REPLACED_PER_ROUND, rollout.places(slots.replaced(), underWay));
     var pending = new ArrayList<SlotHistory>();
     var begun = 0;
+    var fetching = 0;
+    var unfetched = 0;
+    var awaitsFirstBatch = false;
     var obstacles = Obstacles.NONE;
     for (var history : slots.outOfDate()) {
-      if (begun == places) {
-        return Obstacles.NONE;
+      if (begun + fetching == places) {
+        return underWay + begun > 0 ? Obstacles.NONE : obstacles;
+      }
+      if (begun + fetching >= mayRisk && serving(history) != null) {
+        awaitsFirstBatch = true;
+        continue;
       }
       var last = history.filling().getLast();
       var found = needsPlace(history) ? find(history, service.getSpecVersion()) : null;
@@ -95,15 +112,25 @@ final class SlotReplacer {
             && !WorkloadGroups.isClustered(service)) {
           stuck = successor(history, service.getSpecVersion());
         }
-        var first = obstacles.placeless() == 0 ? why(last, reason) : obstacles.reason();
-        obstacles = new Obstacles(obstacles.placeless() + 1, first, obstacles.isOverBudget());
+        obstacles = obstacles.and(why(last, reason));
       } else if (found instanceof SuccessorTrial.NoPlace) {
         pending.add(history);
       } else {
+        var lack = found instanceof SuccessorTrial.Place place ? lack(history, place) : null;
+        if (lack != null) {
+          obstacles = obstacles.and(lack.reason());
+          if (!lack.hasFailed()) {
+            fetching++;
+          } else if (rollout.isTooMany(++unfetched, slots.slotCount())
+              && rollout.action() != FailureAction.FAILURE_ACTION_CONTINUE) {
+            return new Obstacles(unfetched, lack.reason(), false, true);
+          }
+          continue;
+        }
         var awaited = takeTurn(Slot.of(last));
         if (awaited != null) {
           var reason = obstacles.reason().isEmpty() ? awaited : obstacles.reason();
-          obstacles = new Obstacles(obstacles.placeless(), reason, true);
+          obstacles = new Obstacles(obstacles.placeless(), reason, true, false);
           continue;
         }
         if (found instanceof SuccessorTrial.Place place) {
@@ -114,6 +141,9 @@ final class SlotReplacer {
         begun++;
       }
     }
+    if (awaitsFirstBatch && fetching == 0) {
+      return Obstacles.NONE;
+    }
     // Pending slots come last: they can't show whether the revision works, so none is a canary.
     if (begun < places && obstacles.placeless() == 0) {
       pending.stream()
@@ -122,6 +152,33 @@ final class SlotReplacer {
           .forEach(successor -> plan.create(successor.build()));
     }
     return underWay + begun > 0 ? Obstacles.NONE : obstacles;
+  }
+
+  private @Nullable Task serving(SlotHistory history) {
+    return history.filling().stream()
+        .filter(task -> DisruptionBudget.isAvailable(task, state))
+        .findFirst()
+        .orElse(null);
+  }
+
+  /// Returns why the slot's healthy task must stay for lack of images, or null.
+  private NextImages.@Nullable Lack lack(SlotHistory history, SuccessorTrial.Place place) {
+    var old = serving(history);
+    return old == null
+        ? null
+        : new NextImages(state, service, now).require(old, place.node(), plan);
+  }
+
+  /// Replaces the slots that exchange their places, once all have their images.
+  static void exchange(Map<SuccessorTrial.Place, SlotReplacer> replacers) {
+    var isComplete = true;
+    for (var each : replacers.entrySet()) {
+      var place = each.getKey();
+      isComplete &= each.getValue().lack(SlotHistory.of(place.successor().gone()), place) == null;
+    }
+    if (isComplete) {
+      replacers.forEach((place, replacer) -> replacer.replaceAt(place));
+    }
   }
 
   /// Takes the slot's share of the budget and returns null, or returns what a clustered workload
@@ -139,7 +196,7 @@ final class SlotReplacer {
   }
 
   /// Replaces a slot whose successor has a place, and holds that place.
-  void replaceAt(SuccessorTrial.Place place) {
+  private void replaceAt(SuccessorTrial.Place place) {
     trial.take(place);
     var successor = replace(SlotHistory.of(place.successor().gone()));
     plan.create(HeldCapacity.hold(successor, place.node().getId()).build());

@@ -24,6 +24,7 @@ import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.route.Routes;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
@@ -37,6 +38,7 @@ import dev.skein.state.SpecRevisions;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Objects;
@@ -51,8 +53,11 @@ import java.util.stream.Stream;
 /// until it is promoted. All its knowledge is in the state: the tasks, and the service's update
 /// status. Jobs are not updated: they run another revision in another iteration.
 ///
-/// While no node has a place for a successor, the old task keeps running and the status says why.
-/// At the progress deadline, that counts as a failure.
+/// No healthy replica beyond the first batch is replaced until that batch has survived its monitor
+/// period.
+///
+/// While no node has a place or the images for a successor, the old task keeps running and the
+/// status says why. At the progress deadline, that counts as a failure.
 ///
 /// It resumes a paused update when the status is cleared, as every user's update of the service
 /// does.
@@ -163,14 +168,14 @@ public final class UpdatePlanner implements Planner {
       }
       if (!UpdateStates.isRolling(service)) {
         if (!slots.outOfDate().isEmpty()) {
-          begin(service, replaceNext(service, slots, rollout));
+          begin(service, replaceNext(service, slots, rollout, List.of(), now));
         }
         return;
       }
       var begunAt = begunAt(service);
       var failed = slots.failed(rollout, begunAt);
       if (rollout.isTooMany(failed.size(), slots.slotCount())
-          && stopFor(cause(failed.getLast()), service, rollout)) {
+          && stopFor(cause(failed.getLast(), slots), service, rollout)) {
         return;
       }
       if (slots.isComplete(rollout)) {
@@ -189,12 +194,13 @@ public final class UpdatePlanner implements Planner {
       if (slots.isHolding(rollout)) {
         hold(service, slots);
       } else {
-        var obstacles = replaceNext(service, slots, rollout);
+        var obstacles = replaceNext(service, slots, rollout, failed, begunAt);
         var status = withWait(service.getUpdateStatus(), obstacles);
         var since = status.hasWaitingSince() ? Times.instant(status.getWaitingSince()) : begunAt;
-        if (!obstacles.equals(SlotReplacer.Obstacles.NONE)
-            && !MemberTurns.followsAnother(state, service)
-            && isStalled(slots, rollout, since)) {
+        if (obstacles.isFinal()
+            || (!obstacles.equals(SlotReplacer.Obstacles.NONE)
+                && !MemberTurns.followsAnother(state, service)
+                && isStalled(slots, rollout, since))) {
           stuck.remove(service.getId());
           giveUp(service, rollout, obstacles, failed.size(), slots.slotCount());
           return;
@@ -364,7 +370,11 @@ public final class UpdatePlanner implements Planner {
       plan.update(restored.setUpdateStatus(status).build());
     }
 
-    private String cause(Task failed) {
+    private String cause(Task failed, RolloutProgress slots) {
+      var unready = TaskStates.isRunning(failed) ? slots.unready(failed) : null;
+      if (unready != null) {
+        return " due to " + unready.cause();
+      }
       var status = new WaitReasons(state).explained(failed).getStatus();
       var why = status.getErr().isEmpty() ? status.getMessage() : status.getErr();
       return " due to failure or early termination of task "
@@ -373,10 +383,10 @@ public final class UpdatePlanner implements Planner {
     }
 
     private SlotReplacer.Obstacles replaceNext(
-        Service service, RolloutProgress slots, Rollout rollout) {
+        Service service, RolloutProgress slots, Rollout rollout, List<Task> failed, Instant since) {
       var replacer =
           new SlotReplacer(state, service, rollout, trial, budgets.of(service), tasks, plan, now);
-      var obstacles = replacer.replaceNext(slots);
+      var obstacles = replacer.replaceNext(slots, slots.mayRisk(rollout, failed, since));
       if (WorkloadGroups.isGrouped(service)) {
         queued.add(service.getId());
       }
@@ -393,9 +403,12 @@ public final class UpdatePlanner implements Planner {
     void exchange() {
       var successors =
           stuck.values().stream().map(SlotReplacer::stuck).filter(Objects::nonNull).toList();
+      var replacers = new LinkedHashMap<SuccessorTrial.Place, SlotReplacer>();
       for (var place : trial.findTogether(successors)) {
-        Objects.requireNonNull(stuck.get(place.successor().service().getId())).replaceAt(place);
+        replacers.put(
+            place, Objects.requireNonNull(stuck.get(place.successor().service().getId())));
       }
+      SlotReplacer.exchange(replacers);
     }
 
     /// Whether the update has made no progress for so long that it would wait forever.

@@ -17,6 +17,7 @@ import dev.skein.proto.v1.EngineDescription;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.HealthState;
+import dev.skein.proto.v1.ImageFetchResult;
 import dev.skein.proto.v1.NamedGenericResource;
 import dev.skein.proto.v1.NodeAilment;
 import dev.skein.proto.v1.NodeBoot;
@@ -400,9 +401,22 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     if (told.hasGuest()) {
       taken.setGuest(VmReportSanitizer.guest(intake, told.getGuest()));
     }
+    if (told.hasNextImages()) {
+      taken.setNextImages(fetchResult(told.getNextImages()));
+    }
     taken.addAllRouteProbes(
         intake.some("probes", told.getRouteProbesList(), NodeReportSanitizer::probe, each -> each));
     return taken.addAllPorts(intake.ports(told.getPortsList())).build();
+  }
+
+  private ImageFetchResult.Builder fetchResult(ImageFetchResult told) {
+    var taken =
+        ImageFetchResult.newBuilder()
+            .setErr(intake.text("error", told.getErr(), ReportSanitizer.TEXT_CHARS));
+    if (ReportSanitizer.isTime(told.getUpdateStartedAt())) {
+      taken.setUpdateStartedAt(Times.timestamp(Times.instant(told.getUpdateStartedAt())));
+    }
+    return taken;
   }
 
   private static @Nullable RouteProbe probe(RouteProbe told) {

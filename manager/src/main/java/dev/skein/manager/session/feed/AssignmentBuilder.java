@@ -50,7 +50,8 @@ public final class AssignmentBuilder {
     var orphaned =
         before.getStatus().getState() != after.getStatus().getState()
             && after.getStatus().getState() == TaskState.TASK_STATE_ORPHANED;
-    return desiredMoved || orphaned ? brief(state, after).build() : null;
+    var asksForImages = !before.getNextImages().equals(after.getNextImages());
+    return desiredMoved || orphaned || asksForImages ? brief(state, after).build() : null;
   }
 
   /// Returns the task with everything its node needs to run it. Ended tasks carry no spec.

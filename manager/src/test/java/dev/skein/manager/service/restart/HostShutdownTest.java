@@ -39,11 +39,12 @@ class HostShutdownTest {
     return spec;
   }
 
-  /// A replicated service, a global service and a job, each with one task on node `a`.
+  /// A replicated service, a global service and a job that may be repeated, each with one task on
+  /// node `a`.
   private List<String> oneOfEachOnA() {
     var global = neverRestarted("agent", 1);
     global.getModeBuilder().clear().setGlobal(GlobalMode.getDefaultInstance());
-    var job = neverRestarted("job", 1);
+    var job = replicated("job", 1);
     job.getModeBuilder().clear().setReplicatedJob(ReplicatedJob.getDefaultInstance());
     world.nodes("a").create(neverRestarted("web", 1)).create(global).create(job).work();
     return List.of("web", "agent", "job");

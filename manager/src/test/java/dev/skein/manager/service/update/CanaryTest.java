@@ -57,7 +57,8 @@ class CanaryTest {
 
   @Test
   void theHoldBeginsWhenTheCanariesHaveBeenWatched() {
-    world.newArgs("web", "new").work();
+    // The second canary starts when the first has survived its monitor period.
+    world.newArgs("web", "new").passWorking(Duration.ofSeconds(5));
     world.passWorking(Duration.ofSeconds(5).minusMillis(1));
     assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_UPDATING);
     world.passWorking(Duration.ofMillis(1));

@@ -401,7 +401,7 @@ class PlaceBeforeStopTest {
     world.nodes("a").create(sized("web", 2, 2)).work().scale("web", 1);
     world.workExcept(PlaceBeforeStopTest::isStopping).newArgs("web", "new").scale("web", 2);
     world.afterEachPlan(_ -> assertThat(world.running("web")).isNotEmpty());
-    world.workExcept(PlaceBeforeStopTest::isStopping).work();
+    world.workExcept(PlaceBeforeStopTest::isStopping).passWorking(MINUTE);
     assertThat(runningVersions()).containsExactly(2L, 2L);
   }
 

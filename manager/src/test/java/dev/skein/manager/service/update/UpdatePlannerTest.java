@@ -78,7 +78,7 @@ class UpdatePlannerTest {
   @Test
   void anUpdateIsCompletedOnceTheLastTaskHasBeenWatched() {
     world.nodes("a", "b").create(replicated("web", 3)).work().newArgs("web", "new").work();
-    assertThat(world.at("web", 2)).hasSize(3);
+    assertThat(world.passWorking(MONITOR).at("web", 2)).hasSize(3);
     world.passWorking(MONITOR.minusMillis(1));
     assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_UPDATING);
     world.passWorking(Duration.ofMillis(1));
@@ -328,6 +328,8 @@ class UpdatePlannerTest {
     world.nodes("a").create(web(4, config).setMaxUnavailable(1)).newArgs("web", "old").work();
     world
         .newArgs("web", "bad")
+        .work()
+        .pass(MONITOR)
         .workExcept(task -> task.getSpecVersion() == 3 && task.getSlot() > 1);
     world.newArgs("web", "old").workExcept(task -> task.getSpecVersion() == 4);
     assertThat(world.at("web", 4)).singleElement().matches(task -> task.getSlot() == 2);

@@ -9,6 +9,7 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.VmWorld;
+import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.KeptDisk;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.RemoveServiceRequest;
@@ -80,7 +81,7 @@ class DiskWarningsTest {
   void aScaleDownNamesTheReplicaThatGoesAndLaterChangesNameTheOthers() throws Rejection {
     // Admission fills in defaults, which the later updates must not count as changes.
     update(erp()).changes().forEach(world::change);
-    world.scale("erp", 2).work();
+    world.scale("erp", 2).passWorking(Defaults.UPDATE_MONITOR);
     machines.join("a", _ -> {});
     world.scale("erp", 3).work().running("erp").forEach(task -> VmWorld.boot(world, task));
     assertThat(world.slot("erp", 3).getNodeId()).isEqualTo("a");

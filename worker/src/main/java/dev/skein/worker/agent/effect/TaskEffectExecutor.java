@@ -135,6 +135,7 @@ public final class TaskEffectExecutor {
             inTurn(starts, task, () -> ifWanted(task, this::start), TaskEvent.StartFailed::new);
         case TAKE_OVER -> takeOver(task);
         case PROBE -> probe(task);
+        case FETCH_NEXT_IMAGES -> fetchNextImages(task);
         case STOP -> stop(task);
         case REMOVE -> inTurn(removals, task, () -> remove(task), TaskEvent.RemoveFailed::new);
       }
@@ -219,6 +220,30 @@ public final class TaskEffectExecutor {
               task,
               () -> ifWanted(task, _ -> prepare(task, fetch.resultNow())),
               TaskEvent.PrepareFailed::new);
+    }
+  }
+
+  private void fetchNextImages(WorkerTask task) {
+    var request = task.assignment().getTask().getNextImages();
+    var fetch =
+        new FutureTask<>(() -> runtime(task).fetch(task.id(), request.getNamesList(), _ -> {}));
+    synchronized (fetches) {
+      var latest = tasks.apply(task.id());
+      if (latest != null && !latest.assignment().getTask().getNextImages().equals(request)) {
+        return;
+      }
+      var earlier = fetches.put(task.id(), fetch);
+      if (earlier != null) {
+        earlier.cancel(true);
+      }
+    }
+    stopUnwantedFetch(task.id());
+    fetch.run();
+    var _ = fetches.remove(task.id(), fetch);
+    var _ = Thread.interrupted();
+    if (!fetch.isCancelled()) {
+      var error = fetch.state() == Future.State.FAILED ? reason(fetch.exceptionNow()) : "";
+      events.accept(task.id(), new TaskEvent.NextImagesFetched(request, error));
     }
   }
 

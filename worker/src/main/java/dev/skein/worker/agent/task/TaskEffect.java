@@ -9,9 +9,12 @@ public enum TaskEffect {
   START,
   /// Continue it, because it has migrated here: answered like [#START].
   TAKE_OVER,
-  /// Probe its health within the check's timeout: answered by [TaskEvent.Probed]. Only this
-  /// operation runs beside others.
+  /// Probe its health within the check's timeout: answered by [TaskEvent.Probed]. This operation
+  /// runs beside others.
   PROBE,
+  /// Fetch the images of its successor: answered by [TaskEvent.NextImagesFetched]. This operation
+  /// runs beside others, and replaces an earlier one of its kind.
+  FETCH_NEXT_IMAGES,
   /// Signal it, wait for its grace period, then kill the rest: answered by [TaskEvent.Exited] or
   /// [TaskEvent.StopFailed].
   STOP,

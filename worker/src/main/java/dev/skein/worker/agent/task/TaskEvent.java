@@ -3,6 +3,7 @@ package dev.skein.worker.agent.task;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.GuestReport;
 import dev.skein.proto.v1.Healthcheck;
+import dev.skein.proto.v1.ImageFetch;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.RouteProbe;
 import dev.skein.proto.v1.VmStatus;
@@ -92,6 +93,11 @@ public sealed interface TaskEvent {
 
   /// The node has probed the port of one of its routes.
   record RouteProbed(RouteProbe result) implements TaskEvent {}
+
+  /// The node has the images that an update has asked for, or has failed to fetch them.
+  ///
+  /// @param error empty after a success
+  record NextImagesFetched(ImageFetch request, String error) implements TaskEvent {}
 
   /// The node has learned more about its guest.
   record GuestSeen(GuestReport report) implements TaskEvent {}

@@ -3,10 +3,13 @@ package dev.skein.worker.agent.task;
 import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
 import dev.skein.model.code.ReleasedSentences;
+import dev.skein.model.task.TaskImages;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerStatus;
+import dev.skein.proto.v1.ImageFetch;
 import dev.skein.proto.v1.RouteProbe;
+import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskCode;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.TaskStatus;
@@ -16,6 +19,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Moves one task a step at a time: turns `(task, event, now)` into the next task and its
@@ -34,6 +38,8 @@ public final class TaskStateMachine {
 
   /// Longer status texts are cut.
   static final int TEXT_LENGTH_MAX = 1024;
+
+  private static final String ENDED_WHILE_DOWN = "the task ended while the node was down";
 
   private TaskStateMachine() {}
 
@@ -100,14 +106,7 @@ public final class TaskStateMachine {
       return takeOver(idle);
     }
     if (TaskStates.isBefore(TaskState.TASK_STATE_STARTING, idle.state())) {
-      return settle(
-          move(
-              idle,
-              TaskState.TASK_STATE_FAILED,
-              "lost",
-              "the task ended while the node was down",
-              now),
-          now);
+      return settle(move(idle, TaskState.TASK_STATE_FAILED, "lost", ENDED_WHILE_DOWN, now), now);
     }
     // The earlier agent's preparation is gone, so the task begins again. The managers ignore steps
     // that they know, so they only see it move forward.
@@ -141,12 +140,35 @@ public final class TaskStateMachine {
 
   /// Applies an event to a known task.
   public static Step on(WorkerTask task, TaskEvent event, Instant now) {
-    return settle(absorb(task, event, now), now);
+    var step = settle(absorb(task, event, now), now);
+    // Each session begins with all assignments, so a fetch that a restart has ended begins again.
+    return event instanceof TaskEvent.Assigned && lacksNextImages(step.task())
+        ? new Step(
+            step.task(),
+            Stream.concat(step.effects().stream(), Stream.of(TaskEffect.FETCH_NEXT_IMAGES))
+                .toList())
+        : step;
+  }
+
+  private static boolean lacksNextImages(WorkerTask task) {
+    return task.state() == TaskState.TASK_STATE_RUNNING
+        && !task.isUnwanted()
+        && !TaskImages.awaited(task.assignment().getTask(), task.status()).isEmpty();
+  }
+
+  private static WorkerTask fetched(WorkerTask task, ImageFetch request, String error) {
+    var status = task.status().toBuilder();
+    status
+        .getNextImagesBuilder()
+        .setUpdateStartedAt(request.getUpdateStartedAt())
+        .setErr(cut(error));
+    return task.withStatus(status.build());
   }
 
   private static WorkerTask absorb(WorkerTask task, TaskEvent event, Instant now) {
     return switch (event) {
-      case TaskEvent.Assigned(var newer) -> reassign(confirmed(task), newer);
+      case TaskEvent.Assigned(var newer) ->
+          reassign(confirmed(unlessStartedBefore(task, newer.getTask(), now)), newer);
       case TaskEvent.Unassigned() -> confirmed(task).withGone();
       case TaskEvent.Drained() -> task.withDrained();
       case TaskEvent.Skipped() ->
@@ -188,6 +210,10 @@ public final class TaskStateMachine {
       case TaskEvent.Probed result -> probed(task, result, now);
       case TaskEvent.RouteProbed(var result) ->
           task.state() == TaskState.TASK_STATE_RUNNING ? routeProbed(task, result) : task;
+      case TaskEvent.NextImagesFetched(var request, var error) ->
+          lacksNextImages(task) && request.equals(task.assignment().getTask().getNextImages())
+              ? fetched(task, request, error)
+              : task;
       case TaskEvent.GuestSeen(var report) ->
           TaskStates.isTerminal(task.state())
               ? task
@@ -202,6 +228,18 @@ public final class TaskStateMachine {
           task.operation() == Operation.REMOVE ? retryLater(task, reason, now) : task;
       case TaskEvent.Tick() -> task;
     };
+  }
+
+  /// Fails a job's task whose start the managers have seen, but the journal has not recorded. Only
+  /// its restart policy may repeat it.
+  private static WorkerTask unlessStartedBefore(WorkerTask task, Task known, Instant now) {
+    if (task.operation() != Operation.CONFIRM
+        || !known.hasJobIteration()
+        || !known.getStatus().hasContainerStatus()) {
+      return task;
+    }
+    var started = moveIfLater(task, TaskState.TASK_STATE_STARTING, "starting", now);
+    return move(started, TaskState.TASK_STATE_FAILED, "lost", ENDED_WHILE_DOWN, now);
   }
 
   private static WorkerTask confirmed(WorkerTask task) {

@@ -441,6 +441,39 @@ public final class TaskStateMachineTest {
   }
 
   @Test
+  void aJobsTaskWhoseStartOnlyTheManagersRememberIsNotStartedAgain() {
+    var recovered = TaskStateMachine.recovered(assigned(TASK_STATE_RUNNING), null, NOW).task();
+    var known = task(TASK_STATE_STARTING, TASK_STATE_RUNNING).toBuilder();
+    known.getTaskBuilder().getJobIterationBuilder().setIndex(1);
+    known.getTaskBuilder().getStatusBuilder().getContainerStatusBuilder().setPid(7);
+
+    var step = TaskStateMachine.on(recovered, new TaskEvent.Assigned(known.build()), NOW);
+
+    assertThat(step.effects()).isEmpty();
+    assertThat(step.task().state()).isEqualTo(TASK_STATE_FAILED);
+  }
+
+  @Test
+  void aRunningTaskFetchesItsSuccessorsImagesUntilItHasAResultForTheLatestRequest() {
+    var asked = task(TASK_STATE_RUNNING, TASK_STATE_RUNNING).toBuilder();
+    var first = asked.getTaskBuilder().getNextImagesBuilder().addNames("app:2").build();
+    var step = TaskStateMachine.on(published(), new TaskEvent.Assigned(asked.build()), NOW);
+    assertThat(step.effects()).containsExactly(TaskEffect.FETCH_NEXT_IMAGES);
+
+    var failed = on(step.task(), new TaskEvent.NextImagesFetched(first, "not found"));
+    assertThat(failed.state()).isEqualTo(TASK_STATE_RUNNING);
+    assertThat(failed.status().getNextImages().getErr()).isEqualTo("not found");
+    assertThat(TaskStateMachine.on(failed, new TaskEvent.Assigned(asked.build()), NOW).effects())
+        .isEmpty();
+
+    asked.getTaskBuilder().getNextImagesBuilder().getUpdateStartedAtBuilder().setSeconds(1);
+    step = TaskStateMachine.on(failed, new TaskEvent.Assigned(asked.build()), NOW);
+    assertThat(step.effects()).containsExactly(TaskEffect.FETCH_NEXT_IMAGES);
+    assertThat(on(step.task(), new TaskEvent.NextImagesFetched(first, "")).status())
+        .isEqualTo(failed.status());
+  }
+
+  @Test
   void aTaskThatIsTakenBackBeforeItsTurnIsNeverStarted() {
     var waiting = assigned(TASK_STATE_RUNNING);
     var takenBack =

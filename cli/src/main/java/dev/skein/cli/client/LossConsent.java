@@ -1,11 +1,11 @@
 package dev.skein.cli.client;
 
-import dev.skein.model.review.LossTypes;
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.model.review.Consent;
+import dev.skein.model.review.LossTypes;
 import dev.skein.proto.v1.Loss;
 import java.io.IOException;
 import java.util.LinkedHashSet;

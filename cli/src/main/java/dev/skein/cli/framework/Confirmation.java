@@ -39,16 +39,22 @@ public final class Confirmation {
   /// @param flags those of the command
   static void ofLosses(
       CommandContext context, Arguments arguments, List<Flag> flags, EngineClient client) {
-    var types = arguments.texts(ACCEPT_LOSSES.name()).stream().flatMap(text -> LossTypes.split(text).stream()).toList();
+    var types =
+        arguments.texts(ACCEPT_LOSSES.name()).stream()
+            .flatMap(text -> LossTypes.split(text).stream())
+            .toList();
     LossConsent consent;
     if (arguments.is("strict")) {
-      consent = LossConsent.asking(losses -> {
+      consent =
+          LossConsent.asking(losses -> {
             losses.forEach(context::warn);
             throw new FailureException("Nothing was changed, because of --strict.");
           });
     } else if (arguments.is("dry-run") && types.isEmpty()) {
       return;
-    } else if (context.terminal() && !arguments.is("dry-run") && !(flags.contains(FORCE) && arguments.is("force"))) {
+    } else if (context.terminal()
+        && !arguments.is("dry-run")
+        && !(flags.contains(FORCE) && arguments.is("force"))) {
       consent = LossConsent.asking(losses -> canAsk(context) && confirm(context, losses, false));
     } else {
       consent = LossConsent.unattended();

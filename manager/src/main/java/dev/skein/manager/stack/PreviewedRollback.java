@@ -14,7 +14,11 @@ final class PreviewedRollback {
   private PreviewedRollback() {}
 
   /// Decides the rollback. A dry run returns the index that its confirmation carries.
-  static Decision decide(StackAdmission admission, ClusterState state, RollbackStackRequest request, Set<LossType> dropped)
+  static Decision decide(
+      StackAdmission admission,
+      ClusterState state,
+      RollbackStackRequest request,
+      Set<LossType> dropped)
       throws Rejection {
     var decision = admission.rollback(state, request, dropped);
     var name = request.getName();

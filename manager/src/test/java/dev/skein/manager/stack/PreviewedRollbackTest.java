@@ -24,7 +24,9 @@ final class PreviewedRollbackTest extends StackWorld {
 
   private long preview() throws Rejection {
     var request = RollbackStackRequest.newBuilder().setName("shop").setDryRun(true).build();
-    return PreviewedRollback.decide(admission(), world.state(), request, Set.of()).answer().getSeenIndex();
+    return PreviewedRollback.decide(admission(), world.state(), request, Set.of())
+        .answer()
+        .getSeenIndex();
   }
 
   private DeployStackResponse confirm(long seen) throws Rejection {

@@ -1,7 +1,7 @@
 package dev.skein.model.review;
 
-import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Loss;
+import dev.skein.proto.v1.LossType;
 import io.grpc.Context;
 import io.grpc.Metadata;
 import java.util.List;
@@ -42,7 +42,8 @@ public record Consent(Set<String> lossIds) {
   }
 
   public boolean covers(List<Loss> losses) {
-    return losses.stream().allMatch(loss -> lossIds.contains(loss.getId()) || names(loss.getType()));
+    return losses.stream()
+        .allMatch(loss -> lossIds.contains(loss.getId()) || names(loss.getType()));
   }
 
   /// Whether it accepts all losses of the type. A rollback then drops such protections.

@@ -26,7 +26,8 @@ import java.util.TreeMap;
 final class StackNetworks {
   private static final String DEFAULT = "default";
   private static final String MAC = "mac_address";
-  private static final String NO_LAN = "needs a LAN network: join a macvlan network, or leave it out";
+  private static final String NO_LAN =
+      "needs a LAN network: join a macvlan network, or leave it out";
 
   /// The option of a bridge network that gives the address of ports without one.
   private static final String PORT_ADDRESS = "com.docker.network.bridge.host_binding_ipv4";

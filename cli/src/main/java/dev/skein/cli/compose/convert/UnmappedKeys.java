@@ -18,7 +18,7 @@ final class UnmappedKeys {
 
   /// @param refused false for a warning
   /// @param values a pattern for the values to which it applies. A list counts as its texts with
-  ///     nothing between them, and a mapping as ""
+  ///   nothing between them, and a mapping as ""
   private record Rule(boolean refused, String values, String message) {}
 
   /// The mappings whose keys are names that the user chooses.

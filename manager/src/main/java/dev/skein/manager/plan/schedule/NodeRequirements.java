@@ -91,14 +91,19 @@ public record NodeRequirements(
             .toList(),
         placement.getMaxReplicas(),
         placement,
-        featureLevel(revision), task);
+        featureLevel(revision),
+        task);
   }
 
   /// The owner of a tmpfs and the pull policy are new values of old fields.
   private static int featureLevel(SpecRevision revision) {
     var task = revision.getTask();
-    var hasNewValue = PullPolicy.isNever(task) || task.getContainerSpec().getMountsList().stream().anyMatch(mount -> !Mounts.tmpfsOwner(mount).isEmpty());
-    return Math.max(FeatureLevels.needs(revision), hasNewValue ? Feature.FEATURE_SAFE_DEFAULTS_VALUE : 0);
+    var hasNewValue =
+        PullPolicy.isNever(task)
+            || task.getContainerSpec().getMountsList().stream()
+                .anyMatch(mount -> !Mounts.tmpfsOwner(mount).isEmpty());
+    return Math.max(
+        FeatureLevels.needs(revision), hasNewValue ? Feature.FEATURE_SAFE_DEFAULTS_VALUE : 0);
   }
 
   /// What the task template and the workload of a service's present spec ask for.

@@ -1,7 +1,6 @@
 package dev.skein.manager.service.protection;
 
 import dev.skein.common.net.Cidr;
-import dev.skein.common.text.LetterCase;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.model.review.Consent;
 import dev.skein.model.route.RouteCheck;

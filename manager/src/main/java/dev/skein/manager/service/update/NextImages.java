@@ -5,6 +5,7 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.image.PullPolicy;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskImages;
 import dev.skein.proto.v1.Feature;
@@ -43,6 +44,7 @@ record NextImages(ClusterState state, Service service, Instant now) {
     var request =
         ImageFetch.newBuilder()
             .addAllNames(names)
+            .setWithoutPull(PullPolicy.isNever(after))
             .setUpdateStartedAt(
                 UpdateStates.isRolling(service)
                     ? service.getUpdateStatus().getStartedAt()

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.image.state.ServiceImages;
 import dev.skein.manager.plan.World;
+import dev.skein.model.image.PullPolicy;
 import dev.skein.model.replica.Singletons;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.MountType;
@@ -53,6 +54,14 @@ class FetchBeforeStopTest {
 
   private UpdateStatus status() {
     return world.service("web").getUpdateStatus();
+  }
+
+  @Test
+  void anImageThatMustNeverBePulledIsNotPulledAheadEither() {
+    web.getTaskTemplateBuilder()
+        .getContainerSpecBuilder()
+        .putLabels(PullPolicy.LABEL, PullPolicy.NEVER);
+    assertThat(update().getNextImages().getWithoutPull()).isTrue();
   }
 
   @ParameterizedTest

@@ -226,7 +226,10 @@ public final class TaskEffectExecutor {
   private void fetchNextImages(WorkerTask task) {
     var request = task.assignment().getTask().getNextImages();
     var fetch =
-        new FutureTask<>(() -> runtime(task).fetch(task.id(), request.getNamesList(), _ -> {}));
+        new FutureTask<>(() ->
+            request.getWithoutPull()
+                ? runtime(task).fetchWithoutPull(task.id(), request.getNamesList(), _ -> {})
+                : runtime(task).fetch(task.id(), request.getNamesList(), _ -> {}));
     synchronized (fetches) {
       var latest = tasks.apply(task.id());
       if (latest != null && !latest.assignment().getTask().getNextImages().equals(request)) {

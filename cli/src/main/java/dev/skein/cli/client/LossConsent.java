@@ -46,9 +46,10 @@ public final class LossConsent {
     return new LossConsent(Consent.ADVISORY, _ -> false);
   }
 
-  /// Accepts all losses of these types. A leader of release 0.9.0 takes only ids.
+  /// Accepts all losses of these types. Release 0.9.0 takes only ids, and refuses a header with a
+  /// hyphen.
   public LossConsent withTypes(List<String> types) {
-    ids.addAll(types);
+    types.forEach(type -> ids.add(type.replace("-", "")));
     accept(loss -> types.contains(LossTypes.name(loss.getType())));
     return this;
   }

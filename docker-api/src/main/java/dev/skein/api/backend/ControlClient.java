@@ -55,8 +55,8 @@ public final class ControlClient {
     var consent = RequestHead.current().header(Consent.HEADER);
     if (consent.isEmpty()) {
       return stub;
-    } else if (!consent.matches("[0-9a-z, ]{1,2000}")) {
-      throw ApiException.badRequest(Consent.HEADER + " takes the ids of losses, or \"none\"");
+    } else if (!consent.matches("[0-9a-z, -]{1,2000}")) {
+      throw ApiException.badRequest(Consent.HEADER + " takes the ids or types of losses, or \"none\"");
     }
     var headers = new Metadata();
     headers.put(Consent.KEY, consent);

@@ -274,6 +274,9 @@ class RequiredConsentTest extends ReviewedStack {
     assertThat(refused(losses)).isEqualTo("empty-variable,prune");
     Losses.requireAccepted(Consent.parse("advisory," + ids(listed)), losses);
     Losses.requireAccepted(Consent.parse(ids(losses)), losses);
+    Losses.requireAccepted(Consent.parse("advisory,empty-variable,prune"), losses);
+    Losses.requireAccepted(Consent.parse("advisory,emptyvariable,prune"), losses);
+    assertThatThrownBy(() -> Losses.requireAccepted(Consent.parse("advisory,prune"), losses)).isInstanceOf(Rejection.class);
     assertThatThrownBy(() -> Losses.requireAccepted(Consent.parse(ids(listed)), losses))
         .as("without the word \"advisory\", the new port needs consent too")
         .isInstanceOf(Rejection.class);

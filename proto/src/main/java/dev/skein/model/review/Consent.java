@@ -48,6 +48,7 @@ public record Consent(Set<String> lossIds) {
 
   /// Whether it accepts all losses of the type. A rollback then drops such protections.
   public boolean names(LossType type) {
-    return lossIds.contains(LossTypes.name(type));
+    var name = LossTypes.name(type);
+    return lossIds.contains(name) || lossIds.contains(name.replace("-", ""));
   }
 }

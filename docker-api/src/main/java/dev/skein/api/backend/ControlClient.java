@@ -56,7 +56,8 @@ public final class ControlClient {
     if (consent.isEmpty()) {
       return stub;
     } else if (!consent.matches("[0-9a-z, -]{1,2000}")) {
-      throw ApiException.badRequest(Consent.HEADER + " takes the ids or types of losses, or \"none\"");
+      throw ApiException.badRequest(
+          Consent.HEADER + " takes the ids or types of losses, or \"none\"");
     }
     var headers = new Metadata();
     headers.put(Consent.KEY, consent);

@@ -276,7 +276,8 @@ class RequiredConsentTest extends ReviewedStack {
     Losses.requireAccepted(Consent.parse(ids(losses)), losses);
     Losses.requireAccepted(Consent.parse("advisory,empty-variable,prune"), losses);
     Losses.requireAccepted(Consent.parse("advisory,emptyvariable,prune"), losses);
-    assertThatThrownBy(() -> Losses.requireAccepted(Consent.parse("advisory,prune"), losses)).isInstanceOf(Rejection.class);
+    assertThatThrownBy(() -> Losses.requireAccepted(Consent.parse("advisory,prune"), losses))
+        .isInstanceOf(Rejection.class);
     assertThatThrownBy(() -> Losses.requireAccepted(Consent.parse(ids(listed)), losses))
         .as("without the word \"advisory\", the new port needs consent too")
         .isInstanceOf(Rejection.class);

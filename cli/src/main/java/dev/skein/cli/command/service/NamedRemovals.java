@@ -2,14 +2,15 @@ package dev.skein.cli.command.service;
 
 import com.google.gson.JsonObject;
 import dev.skein.api.json.ProtoJson;
-import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.value.PublishedPort;
 import dev.skein.model.route.RouteGuards;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
+import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.ServiceSpec;
 import java.util.List;
 import java.util.Optional;
 
@@ -57,9 +58,8 @@ record NamedRemovals(Arguments arguments, JsonObject before, JsonObject after) {
   }
 
   private static Optional<Route> route(JsonObject spec, String address) {
-    return Json.array(spec, "Routes").asList().stream()
-        .filter(route -> RouteFlags.address(route).equals(address))
-        .map(route -> ProtoJson.fromAnswer(route.getAsJsonObject(), Route.getDefaultInstance()))
+    return ProtoJson.fromAnswer(spec, ServiceSpec.getDefaultInstance()).getRoutesList().stream()
+        .filter(route -> Routes.address(route).equals(address))
         .findFirst();
   }
 
@@ -69,7 +69,9 @@ record NamedRemovals(Arguments arguments, JsonObject before, JsonObject after) {
         && !arguments.has("network-add")
         && arguments.all("publish-add", List.class).stream()
             .<Object>flatMap(ports -> ((List<?>) ports).stream())
-            .noneMatch(
-                port -> Json.texts(((PublishedPort) port).toJson(), "Options.Allow").isEmpty());
+            .map(port ->
+                ProtoJson.fromAnswer(
+                    ((PublishedPort) port).toJson(), PortConfig.getDefaultInstance()))
+            .allMatch(port -> port.getOptions().getAllowCount() > 0);
   }
 }

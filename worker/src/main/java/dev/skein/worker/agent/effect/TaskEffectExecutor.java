@@ -128,18 +128,16 @@ public final class TaskEffectExecutor {
 
   /// Does one thing for a task.
   public void run(WorkerTask task, TaskEffect effect) {
-    blocking.execute(() -> {
-      switch (effect) {
-        case PREPARE -> ifWanted(task, this::fetch);
-        case START ->
-            inTurn(starts, task, () -> ifWanted(task, this::start), TaskEvent.StartFailed::new);
-        case TAKE_OVER -> takeOver(task);
-        case PROBE -> probe(task);
-        case FETCH_NEXT_IMAGES -> fetchNextImages(task);
-        case STOP -> stop(task);
-        case REMOVE -> inTurn(removals, task, () -> remove(task), TaskEvent.RemoveFailed::new);
-      }
-    });
+    blocking.execute(
+        switch (effect) {
+          case PREPARE -> () -> ifWanted(task, this::fetch);
+          case START -> () -> inTurn(starts, task, () -> ifWanted(task, this::start), TaskEvent.StartFailed::new);
+          case TAKE_OVER -> () -> takeOver(task);
+          case PROBE -> () -> probe(task);
+          case FETCH_NEXT_IMAGES -> nextImagesFetch(task);
+          case STOP -> () -> stop(task);
+          case REMOVE -> () -> inTurn(removals, task, () -> remove(task), TaskEvent.RemoveFailed::new);
+        });
   }
 
   private void inTurn(
@@ -223,31 +221,29 @@ public final class TaskEffectExecutor {
     }
   }
 
-  private void fetchNextImages(WorkerTask task) {
+  /// Replaces an earlier fetch on the caller's thread, so that the latest request is the one that
+  /// stays.
+  private Runnable nextImagesFetch(WorkerTask task) {
     var request = task.assignment().getTask().getNextImages();
     var fetch =
         new FutureTask<>(() ->
             request.getWithoutPull()
                 ? runtime(task).fetchWithoutPull(task.id(), request.getNamesList(), _ -> {})
                 : runtime(task).fetch(task.id(), request.getNamesList(), _ -> {}));
-    synchronized (fetches) {
-      var latest = tasks.apply(task.id());
-      if (latest != null && !latest.assignment().getTask().getNextImages().equals(request)) {
-        return;
-      }
-      var earlier = fetches.put(task.id(), fetch);
-      if (earlier != null) {
-        earlier.cancel(true);
-      }
+    var earlier = fetches.put(task.id(), fetch);
+    if (earlier != null) {
+      earlier.cancel(true);
     }
-    stopUnwantedFetch(task.id());
-    fetch.run();
-    var _ = fetches.remove(task.id(), fetch);
-    var _ = Thread.interrupted();
-    if (!fetch.isCancelled()) {
-      var error = fetch.state() == Future.State.FAILED ? reason(fetch.exceptionNow()) : "";
-      events.accept(task.id(), new TaskEvent.NextImagesFetched(request, error));
-    }
+    return () -> {
+      stopUnwantedFetch(task.id());
+      fetch.run();
+      var _ = fetches.remove(task.id(), fetch);
+      var _ = Thread.interrupted();
+      if (!fetch.isCancelled()) {
+        var error = fetch.state() == Future.State.FAILED ? reason(fetch.exceptionNow()) : "";
+        events.accept(task.id(), new TaskEvent.NextImagesFetched(request, error));
+      }
+    };
   }
 
   /// Stops waiting for the image of a task that is not wanted any more.

@@ -119,6 +119,18 @@ final class TaskEffectExecutorTest {
     }
   }
 
+  /// The agent starts a task's effects before it publishes the task's new state.
+  @Test
+  void aFetchAnswersEvenIfThePublishedTaskLacksItsRequest() {
+    var assigned = put("old").assignment().toBuilder();
+    var request = assigned.getTaskBuilder().getNextImagesBuilder().addNames("app:2").build();
+    var asked = TaskStateMachine.assigned(assigned.build(), Instant.EPOCH).task();
+
+    runner(Runnable::run, NEVER, NEVER).run(asked, TaskEffect.FETCH_NEXT_IMAGES);
+
+    assertThat(events).containsEntry("old", new TaskEvent.NextImagesFetched(request, ""));
+  }
+
   @Test
   void whatNobodyExpectedOfATaskFailsThatTaskAlone() throws Exception {
     try (var blocking = Executors.newVirtualThreadPerTaskExecutor()) {

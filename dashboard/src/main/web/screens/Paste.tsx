@@ -111,7 +111,7 @@ function Deployment({ stack, revisions }: { stack?: string; revisions: Schema["R
         value={Variables}
         onChange={setVariables}
         isOptional
-        hint="One NAME=value per line, as in a .env file. These values also replace any env_file. Leave a SKEIN_HIDDEN placeholder as it is to keep its value."
+        hint="One NAME=value per line, as in a .env file. An env_file named .env or stack.env gets all of them. Leave a SKEIN_HIDDEN placeholder as it is to keep its value."
       />
       {stack && <Field label="Services not in the file" value={orphans} onChange={setOrphans} options={ORPHANS} />}
       <span hidden data-unsaved={unsaved} />

@@ -6,6 +6,7 @@ import static dev.skein.cli.compose.read.ValueAccess.items;
 import static dev.skein.cli.compose.read.ValueAccess.put;
 import static dev.skein.cli.compose.read.ValueAccess.text;
 
+import dev.skein.cli.compose.model.ComposeProject;
 import dev.skein.cli.compose.model.ComposeValue;
 import dev.skein.cli.compose.model.ComposeValue.Empty;
 import dev.skein.cli.compose.model.ComposeValue.Mapping;
@@ -201,11 +202,14 @@ final class ProjectResolver {
       var path = Path.of(file instanceof Scalar scalar ? scalar.text() : text(file, "path"));
       if (context.has(path, Files::exists) || !text(file, "required").equals("false")) {
         var variablesFile = context.options.pastedVariables();
-        if (variablesFile != null && !context.has(path, Files::exists)) {
-          var warning =
-              "a pasted file has no %s, so the service gets all of the variables in its place"
-                  .formatted(path.getFileName());
-          context.warn(file.place(), key + "." + filesKey, warning);
+        if (variablesFile != null && filesKey.equals("env_file") && !path.equals(variablesFile)) {
+          // Portainer's name for a stack's variables. Any other file holds only some of them.
+          if (!path.endsWith("stack.env")) {
+            var advice = "list the service's variables under environment, write .env for all";
+            var message = ComposeProject.notPasted("env_file of its own", advice);
+            context.error(file.place(), key + "." + filesKey, message);
+            continue;
+          }
           path = variablesFile;
         }
         var raw = text(file, "format").equals("raw");

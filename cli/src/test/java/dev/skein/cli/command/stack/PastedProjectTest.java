@@ -101,7 +101,32 @@ class PastedProjectTest {
     var request = read("services: {db: {image: db, env_file: stack.env}}", "MODE=fast");
 
     assertThat(containers(request).getFirst().getEnvList()).containsExactly("MODE=fast");
-    assertThat(result.getWarningsList()).anyMatch(it -> it.contains("has no stack.env"));
+    assertThat(result.getWarningsList()).isEmpty();
+  }
+
+  @Test
+  void theVariablesDoNotStandForALabelFile() {
+    read("services: {web: {image: web, label_file: web.labels}}", "PASSWORD=hush");
+
+    assertThat(result.getErrorsList()).singleElement().asString().contains("a pasted file has no");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"web.env", "web/.env"})
+  void aServiceWithItsOwnEnvFileDoesNotGetThePasswordsOfOthers(String file) {
+    read(
+        """
+        services:
+          web: {image: web, env_file: %s}
+          db: {image: db, environment: [PASSWORD=$DB_PASSWORD]}
+        """
+            .formatted(file),
+        "MODE=fast\nDB_PASSWORD=hush");
+
+    assertThat(result.getErrorsList())
+        .singleElement()
+        .asString()
+        .contains("compose.yaml:2: services.web.env_file", "under environment", ".env for all");
   }
 
   @Test

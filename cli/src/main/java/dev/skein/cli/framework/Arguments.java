@@ -71,11 +71,15 @@ public final class Arguments {
 
   /// Warns of the given options that `flag` leaves without effect: all but itself and `allowed`.
   public void warnOfOthers(String flag, String... allowed) {
-    for (String name : options.keySet()) {
-      if (!name.equals(flag) && !List.of(allowed).contains(name)) {
-        warn("--" + name + " has no effect with --" + flag);
-      }
-    }
+    others(flag, allowed).forEach(other -> warn(other + " has no effect with --" + flag));
+  }
+
+  /// Returns the given options, with their dashes, other than `flag` and `allowed`.
+  public List<String> others(String flag, String... allowed) {
+    return options.keySet().stream()
+        .filter(name -> !name.equals(flag) && !List.of(allowed).contains(name))
+        .map(name -> "--" + name)
+        .toList();
   }
 
   /// Applies a repeatable option that removes from a service. A value that removes nothing may be

@@ -79,8 +79,6 @@ class WarningsTest {
           service update -d --env-rm A=secret web | the service has no "A=…" | /services/s1/update
           service update -d --schedule-rm web | the service has no schedule | /services/s1/update
           swarm update --backup-rm | the swarm has no schedule | /swarm/update
-          service update -d --rollback --env-add Q=1 web | --env-add has no effect | rollback=previous
-          service update -d --rollback web -- ls | a new command has no effect | rollback=previous
           swarm rebalance --stop --max-moves 2 | --max-moves has no effect with --stop | /stop
           service update -d --replicas +1 web | +1 means 1, not 1 more | /services/s1/update
           swarm update --auto-rebalance false | read as --auto-rebalance=false | /swarm/update
@@ -90,6 +88,15 @@ class WarningsTest {
     assertThat(result.code()).as(result.err()).isZero();
     assertThat(result.err()).startsWith("Warning: ").contains(warning).hasLineCount(1);
     assertThat(skein.requestLines().getLast()).startsWith("POST").contains(request);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"--env-add Q=1 web, --env-add", "--force web, --force", "web -- ls, a new command"})
+  void aRollbackWithAnotherChangeIsRefused(String rest, String named) {
+    var result = skein.run(words("service update -d --rollback " + rest));
+    assertThat(result.code()).isNotZero();
+    assertThat(result.err()).contains("--rollback does not go with " + named, "roll back first");
+    assertThat(skein.requestLines()).noneMatch(line -> line.startsWith("POST"));
   }
 
   @ParameterizedTest

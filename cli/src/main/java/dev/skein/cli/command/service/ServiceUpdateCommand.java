@@ -15,6 +15,7 @@ import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.service.RuntimeKind;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -56,9 +57,16 @@ public final class ServiceUpdateCommand {
     }
     boolean rollback = arguments.is("rollback");
     if (rollback) {
-      arguments.warnOfOthers("rollback", "detach", "quiet", "strict", "accept-losses");
+      var others =
+          new ArrayList<>(
+              arguments.others("rollback", "detach", "quiet", "strict", "accept-losses"));
       if (!command.isEmpty()) {
-        arguments.warn("a new command has no effect with --rollback");
+        others.add("a new command");
+      }
+      if (!others.isEmpty()) {
+        throw new UsageException(
+            "--rollback does not go with %s: roll back first, and then update the service"
+                .formatted(String.join(", ", others)));
       }
     }
     JsonObject service =

@@ -19,10 +19,18 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 
 /// The types of the options that widen or narrow a container's privileges.
 final class SecurityOptionTypes {
   private static final int PROFILE_BYTES_MAX = 64 << 10;
+
+  /// The options that ask for what a container gets anyway: no confinement by SELinux, and
+  /// read-only cgroups.
+  private static final Pattern NEEDLESS =
+      Pattern.compile(
+          "label=(disable|nested|type:(spc|container_runtime|unconfined)_t)"
+              + "|writable-cgroups=false");
 
   private static final OptionType CAPABILITIES =
       OptionType.TEXTS
@@ -150,10 +158,17 @@ final class SecurityOptionTypes {
     var option = SecurityOption.parse(given.text());
     var name = option.name();
     var value = option.value().strip();
-    if (name.matches("label|systempaths|writable-cgroups")) {
+    if (NEEDLESS.matcher(name + "=" + value).matches()) {
       given.warn(name + " has no effect: nodes take no-new-privileges, seccomp and apparmor");
       return new JsonObject();
     }
+    ComposeKey.require(
+        !name.equals("label"),
+        "containers get no SELinux labels: leave it out, and confine the service with seccomp or"
+            + " cap_drop");
+    ComposeKey.require(
+        !name.matches("systempaths|writable-cgroups"),
+        name + " is not supported: leave it out, or bind the paths that the service needs");
     ComposeKey.require(
         !name.equals(SecurityOption.APPARMOR) || value.matches("unconfined|(docker-)?default"),
         "nodes apply no AppArmor profile by its name: use apparmor=default or unconfined");

@@ -193,6 +193,10 @@ class ConvertedStackTest {
           cap_add: [FLY]                          | .cap_add: unknown capability 'CAP_FLY'
           sysctls: {vm.max_map_count: 1}          | .sysctls: sysctl 'vm.max_map_count' is not a container's own
           security_opt: ["apparmor:mine"]         | .security_opt[0]: nodes apply no AppArmor profile
+          security_opt: ["label:type:svirt_apache_t"] | .security_opt[0]: containers get no SELinux labels
+          security_opt: ["label=level:s0:c1,c2"]  | .security_opt[0]: containers get no SELinux labels
+          security_opt: [systempaths=unconfined]  | .security_opt[0]: systempaths is not supported
+          security_opt: [writable-cgroups=true]   | .security_opt[0]: writable-cgroups is not supported
           security_opt: ["seccomp:missing.json"]  | .security_opt[0]:
           network_mode: other                     | .network_mode: use host, bridge or none
           deploy: {endpoint_mode: x}              | .deploy.endpoint_mode: invalid value 'x': use vip, dnsrr
@@ -232,6 +236,14 @@ class ConvertedStackTest {
         .singleElement()
         .asString()
         .contains(key + ": has no effect");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"label:disable", "label=type:spc_t", "label:type:container_runtime_t"})
+  void aLabelThatOnlyLiftsSelinuxGetsAWarning(String option) throws IOException {
+    var converted = service("security_opt: ['" + option + "']");
+    assertThat(converted.errors()).isEmpty();
+    assertThat(converted.warnings()).singleElement().asString().contains("has no effect");
   }
 
   @Test

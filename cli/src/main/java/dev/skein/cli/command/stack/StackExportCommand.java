@@ -51,6 +51,11 @@ final class StackExportCommand {
       var export = new StackExporter(stack, client, services.asList());
       context.out().print(export.yaml(order(client, stack)));
       export.warnings().forEach(context::warn);
+      if (export.lacksSettings()) {
+        throw new FailureException(
+            "the file is incomplete: deploying it removes the settings that it can't say, unless"
+                + " you add them by hand");
+      }
     }
     return ExitCode.SUCCESS;
   }

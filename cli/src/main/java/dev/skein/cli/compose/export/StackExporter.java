@@ -59,6 +59,7 @@ public final class StackExporter {
   private final String stack;
   private final List<String> warnings = new ArrayList<>();
   private final TopLevelResources declared;
+  private boolean lacksSettings;
 
   /// The specs of the services by their names.
   private final Map<String, UnreadFields> specs = new TreeMap<>();
@@ -80,6 +81,11 @@ public final class StackExporter {
   /// Returns the settings that the written file lacks.
   public List<String> warnings() {
     return warnings.stream().distinct().toList();
+  }
+
+  /// Returns whether deploying the written file would remove a setting from a service.
+  public boolean lacksSettings() {
+    return lacksSettings;
   }
 
   /// The file. Call it once.
@@ -120,7 +126,12 @@ public final class StackExporter {
         service.put("restart", "always");
       }
       services.set(each.getValue(), service);
-      declared.warnOfLeftovers("service " + name, spec);
+      var leftovers = spec.leftovers();
+      if (!leftovers.isEmpty()) {
+        lacksSettings = true;
+        warnings.add(
+            "service %s: the file can't say %s".formatted(name, String.join(", ", leftovers)));
+      }
     }
     var file = new YamlMapping();
     if (stack.matches("[a-z0-9][a-z0-9_-]*")) {

@@ -90,13 +90,6 @@ final class TopLevelResources {
     warnings.add(warning);
   }
 
-  void warnOfLeftovers(String subject, UnreadFields fields) {
-    var paths = fields.leftovers();
-    if (!paths.isEmpty()) {
-      warn("%s: the file can't say %s".formatted(subject, String.join(", ", paths)));
-    }
-  }
-
   /// A name without the stack's prefix.
   String shortName(String name) {
     return name.startsWith(stack + "_") ? name.substring(stack.length() + 1) : name;

@@ -132,6 +132,7 @@ class StackExporterTest {
 
     var export = cli.run("stack", "export", "shop");
 
+    assertThat(export.code()).isZero();
     assertThat(export.err())
         .contains("another cluster needs: shop_key", "project's directory, " + project)
         .doesNotContain("can't say", "replaces");
@@ -188,6 +189,7 @@ class StackExporterTest {
                 external: true
                 name: shop_icon
             """);
+    assertThat(export.code()).isOne();
     assertThat(export.err())
         .contains(
             "Privileges.CredentialSpec.File",

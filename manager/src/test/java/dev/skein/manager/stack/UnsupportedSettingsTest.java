@@ -40,6 +40,8 @@ final class UnsupportedSettingsTest extends StackWorld {
           task_template {log_driver {name: 'fluentd'}}                   | --log-forward
           task_template {networks {target: 'net' aliases: 'db{{.Task.Slot}}'}} | hostname
           task_template {networks {target: 'net' driver_opts {key: 'com.docker.network.endpoint.sysctls' value: 'a=1'}}} | sysctls
+          task_template {placement {constraints: 'node.rol==worker'}}    | has the unknown key 'node.rol'
+          task_template {container_spec {env: 'PORT = 80'}}              | the variable 'PORT '
           labels {key: 'skein.routes' value: 'a.test:80'}                | name it skein.route
           task_template {container_spec {labels {key: 'skein.route' value: 'a.test:80'}}} | deploy.labels
           """)

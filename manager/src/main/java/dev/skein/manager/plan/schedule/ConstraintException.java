@@ -3,7 +3,7 @@ package dev.skein.manager.plan.schedule;
 /// An invalid constraint. The message is for the user: it quotes the constraint, explains the
 /// problem and points at the column.
 ///
-/// A well-formed constraint on something unknown, for example `foo==bar`, is accepted as in Docker:
+/// A well-formed constraint on something unknown, for example `foo==bar`, may be in a stored spec:
 /// no node satisfies it.
 public final class ConstraintException extends Exception {
   private final int column;

@@ -13,8 +13,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/// Validates placements. As in Docker, a constraint that no node can satisfy is accepted with a
-/// warning.
+/// Validates placements.
 final class PlacementRules {
   private static final Pattern SPREAD =
       Pattern.compile("(?:node|engine)\\.labels\\.[A-Za-z0-9_][A-Za-z0-9_.\\-/]*");
@@ -39,28 +38,21 @@ final class PlacementRules {
     SpecLimits.checkUnsigned("replicas-max-per-node", placement.getMaxReplicas());
   }
 
-  /// Refuses to add a constraint that no node can satisfy to an existing service: it is probably a
-  /// typo, and would stop all tasks.
-  static void checkChange(Placement before, Placement after) throws Rejection {
-    for (var constraint : after.getConstraintsList()) {
+  /// Describes the constraints that no node can ever satisfy, which are probably typos.
+  static List<String> unsatisfiable(Placement placement) {
+    var found = new ArrayList<String>();
+    for (var constraint : placement.getConstraintsList()) {
       var problem = problem(constraint);
-      if (problem != null && !before.getConstraintsList().contains(constraint)) {
-        throw invalid(
-            "%s: no node satisfies it, and every task of the service would be stopped",
-            String.valueOf(problem.getMessage()));
+      if (problem != null) {
+        found.add(problem.getMessage() + ": no node satisfies it, so no task can run");
       }
     }
+    return found;
   }
 
   /// Warnings about an accepted placement.
   static List<String> warnings(Placement placement) {
     var warnings = new ArrayList<String>();
-    for (var constraint : placement.getConstraintsList()) {
-      var problem = problem(constraint);
-      if (problem != null) {
-        warnings.add(problem.getMessage() + ": no node satisfies it, so that no task will run");
-      }
-    }
     for (var preference : placement.getPreferencesList()) {
       var descriptor = preference.getSpread().getSpreadDescriptor();
       if (!SPREAD.matcher(descriptor).matches()) {

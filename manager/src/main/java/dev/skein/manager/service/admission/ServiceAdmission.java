@@ -159,9 +159,6 @@ public final class ServiceAdmission {
       checkRuntime(service.getSpec(), spec);
       UnsupportedSettings.check(state, service.getSpec(), spec);
       VmImageRules.check(state, service.getSpec(), spec, warnings);
-      PlacementRules.checkChange(
-          service.getSpec().getTaskTemplate().getPlacement(),
-          spec.getTaskTemplate().getPlacement());
     } else {
       DiscRules.checkRollback(state, service.getSpec().getTaskTemplate(), spec.getTaskTemplate());
     }

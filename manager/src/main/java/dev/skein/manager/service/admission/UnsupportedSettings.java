@@ -4,6 +4,7 @@ import dev.skein.common.text.LetterCase;
 import dev.skein.common.text.UserText;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.vm.admission.VmImageRules;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
@@ -78,10 +79,26 @@ final class UnsupportedSettings {
                   + " update --log-forward\"")
               .formatted(UserText.oneLine(driver)));
     }
+    if (VmImageRules.isUnreadable(task.getVm().getUserData())) {
+      found.add("cloud-init would ignore the user data: begin it with #cloud-config or #!");
+    }
+    found.addAll(PlacementRules.unsatisfiable(task.getPlacement()));
+    inVariables(container.getEnvList(), found);
     inModes(task, found);
     inNetworks(spec, found);
     inLabels(spec, found);
     return found;
+  }
+
+  private static void inVariables(List<String> variables, List<String> found) {
+    for (var variable : variables) {
+      var name = variable.substring(0, Math.max(0, variable.indexOf('=')));
+      if (name.endsWith(" ")) {
+        found.add(
+            "the name of the variable '%s ' ends in a space: write NAME=value without spaces"
+                .formatted(UserText.oneLine(name.stripTrailing())));
+      }
+    }
   }
 
   private static void inModes(TaskSpec task, List<String> found) {

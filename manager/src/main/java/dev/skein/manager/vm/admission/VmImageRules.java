@@ -13,11 +13,24 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.StoredImages;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// The rules for a VM's image, which determines its hardware and the base of its kept disk.
 public final class VmImageRules {
+  private static final Pattern FOR_CLOUD_INIT =
+      Pattern.compile("(?i)\\s*+(\\z|#|content-type:|mime-version:)");
+
+  /// The user data of Ignition and Cloudbase-Init.
+  private static final Pattern FOR_OTHER_AGENTS = Pattern.compile("(?i)\\s*+([{<]|rem cmd)");
+
   private VmImageRules() {}
+
+  /// Returns whether user data lacks the beginning by which a guest knows its format.
+  public static boolean isUnreadable(String userData) {
+    return !FOR_CLOUD_INIT.matcher(userData).lookingAt()
+        && !FOR_OTHER_AGENTS.matcher(userData).lookingAt();
+  }
 
   /// Returns the spec with the hardware that its image names, and with its discs' digests. The
   /// record always has the memory, so that the guest gets what the scheduler has reserved.
@@ -47,8 +60,7 @@ public final class VmImageRules {
       ClusterState state, ServiceSpec before, ServiceSpec spec, List<String> warnings)
       throws Rejection {
     var task = spec.getTaskTemplate();
-    var data = task.getVm().getUserData();
-    if (!data.isEmpty() && !data.matches("(?is)(#|content-type:|mime-version:).*")) {
+    if (FOR_OTHER_AGENTS.matcher(task.getVm().getUserData()).lookingAt()) {
       warnings.add("cloud-init ignores the user data: begin it with #cloud-config or #!");
     }
     checkKept(before, spec);

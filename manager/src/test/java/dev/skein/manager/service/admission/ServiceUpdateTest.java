@@ -117,28 +117,24 @@ class ServiceUpdateTest {
   }
 
   @Test
-  void aPlacementThatNamesWhatNoNodeHasIsAcceptedWithAWarning() throws Rejection {
-    assertThat(create(placed("foo==bar", "node.role")).warnings())
-        .satisfiesExactly(
-            first ->
-                assertThat(first)
-                    .startsWith("constraint 'foo==bar' has the unknown key 'foo': use node.id,")
-                    .endsWith("no node satisfies it, so that no task will run"),
-            second ->
-                assertThat(second)
-                    .isEqualTo(
-                        "placement preference 'spread=node.role' has no effect: use"
-                            + " node.labels.NAME or engine.labels.NAME"));
+  void aPreferenceThatNamesNoLabelIsAcceptedWithAWarning() throws Rejection {
+    assertThat(create(placed("node.Labels.disk==ssd", "node.role")).warnings())
+        .containsExactly(
+            "placement preference 'spread=node.role' has no effect: use"
+                + " node.labels.NAME or engine.labels.NAME");
     assertThat(update(placed("node.role==worker", "node.labels.zone")).warnings()).isEmpty();
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"foo==bar", "node.role==boss", "node.ip==10.1", "node.ip==10.0.0.0/40"})
-  void anUpdateThatWouldStopEveryTaskForASlipIsRefused(String constraint) throws Rejection {
+  void aConstraintThatNoNodeCanSatisfyIsRefused(String constraint) throws Rejection {
+    var slip = placed(constraint, "node.labels.zone");
+    var start = "constraint '" + constraint + "' has the ";
+    assertThatThrownBy(() -> create(slip)).hasMessageStartingWith(start);
     create(Specs.web());
-    assertThatThrownBy(() -> update(placed(constraint, "node.labels.zone")))
-        .hasMessageStartingWith("constraint '" + constraint + "' has the ")
-        .hasMessageEndingWith("every task of the service would be stopped");
+    assertThatThrownBy(() -> update(slip))
+        .hasMessageStartingWith(start)
+        .hasMessageEndingWith("no node satisfies it, so no task can run");
   }
 
   @Test

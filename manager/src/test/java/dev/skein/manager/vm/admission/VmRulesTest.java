@@ -84,6 +84,27 @@ class VmRulesTest {
     world.change(ChangeSets.create(Kinds.IMAGE, image.build()));
   }
 
+  private static ServiceSpec.Builder withUserData(String data) throws Exception {
+    return machine("legacy", "", "vm {memory_bytes: 268435456 user_data: '%s'}".formatted(data));
+  }
+
+  @Test
+  void userDataThatCloudInitWouldIgnoreIsRefused() throws Exception {
+    assertThatThrownBy(() -> create(withUserData("ssh_pwauth: false")))
+        .hasMessageContaining("begin it with #cloud-config or #!");
+    assertThat(create(withUserData("\\n#cloud-config\\nssh_pwauth: false"))).isEmpty();
+    assertThatThrownBy(() -> update(withUserData("ufw enable"), false))
+        .hasMessageContaining("begin it with #cloud-config or #!");
+  }
+
+  @Test
+  void userDataForAnotherAgentGetsOnlyAWarning() throws Exception {
+    assertThat(create(withUserData("<powershell>dir</powershell>")))
+        .singleElement()
+        .asString()
+        .contains("cloud-init ignores");
+  }
+
   @Test
   void aDiscIsPinnedAndKeepsItsImageOnlyUntilItIsEjected() throws Exception {
     store(1, "cpus", "1");

@@ -18,6 +18,7 @@ import dev.skein.manager.review.Losses;
 import dev.skein.manager.route.admission.SharedHostWarnings;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.ServiceAdmission;
+import dev.skein.manager.service.protection.PendingSteps;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.admission.RepositoryAdmission;
 import dev.skein.manager.volume.admission.VolumeWarnings;
@@ -127,6 +128,10 @@ public final class Admission {
         mutation instanceof Mutation.CreateService
             || (mutation instanceof Mutation.UpdateService(var request, _, _)
                 && !request.getRollback());
+    var updated = bringsSpec ? state.service(admitted.id()) : null;
+    if (updated != null) {
+      PendingSteps.check(updated, after);
+    }
     var losses =
         bringsSpec
             ? ChangeReview.needingConsent(state, after, Map.of(), List.of())

@@ -198,7 +198,7 @@ final class DeploymentDryRun {
     var before = scratch.state();
     var replaced = new HashSet<String>();
     var steps = new ArrayList<ServiceDeployStep>();
-    for (var wanted : StackProtections.deployed(before, stack)) {
+    for (var wanted : Stacks.deployed(definition, revision)) {
       var runtime = Defaults.runtime(wanted.getSpec().getTaskTemplate());
       if (RuntimeKind.named(runtime).isEmpty()) {
         problems.add("service " + wanted.getSpec().getName(), "unknown runtime '" + runtime + "'");

@@ -66,7 +66,8 @@ final class DeploymentTracker {
     this.state = state;
     this.stack = stack;
     this.now = now;
-    var services = StackProtections.deployed(state, stack);
+    var latest = Stacks.latest(stack);
+    var services = Stacks.deployed(Stacks.definition(state, latest), latest);
     for (var wanted : services) {
       var name = wanted.getSpec().getName();
       var service = state.serviceByName(name);

@@ -33,7 +33,7 @@ final class HeldRoutes {
     var next = RouteTable.withoutHeld(after, stack.getId());
     var goal = RouteTable.withoutHeld(after, stack.getId());
     var specs = new ArrayList<ServiceSpec>();
-    for (var wanted : StackProtections.deployed(before, stack)) {
+    for (var wanted : Stacks.deployed(Stacks.definition(before, revision), revision)) {
       // A service that has had its step stays as it is, also if a user has changed it since.
       var running = after.serviceByName(wanted.getSpec().getName());
       if (!isDone && (running == null || !ServiceDeployStep.isTaken(stack, running))) {

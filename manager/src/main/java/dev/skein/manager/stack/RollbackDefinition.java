@@ -5,7 +5,6 @@ import dev.skein.manager.service.protection.Protections;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.route.Routes;
 import dev.skein.model.service.Defaults;
-import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.ServiceSpec;
@@ -15,12 +14,13 @@ import dev.skein.proto.v1.StackRevision;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /// What a rollback deploys: the definition of an earlier revision, with the present protections and
 /// the scale that was set outside the file. Pure.
@@ -42,27 +42,34 @@ record RollbackDefinition(StackDefinition definition, Set<String> removals, List
             .filter(each -> each.getNumber() > target.getNumber())
             .map(each -> Stacks.deployed(Stacks.definition(state, each), each))
             .toList();
-    var undone = later.stream().map(StackProtections::specs).toList();
+    var laterSpecs = later.stream().map(StackProtections::specs).toList();
     var removals = new TreeSet<String>();
-    undone.forEach(specs -> specs.forEach(spec -> removals.add(spec.getName())));
+    laterSpecs.forEach(specs -> specs.forEach(spec -> removals.add(spec.getName())));
     stored.getServicesList().forEach(service -> removals.remove(service.getSpec().getName()));
     removals.retainAll(Stacks.members(state, Kinds.SERVICE, name).keySet());
 
-    var specs = StackProtections.specs(stored.getServicesList());
-    var kept = Protections.ofRollback(state, specs, removals, undone, dropped);
-    var notes = new ArrayList<>(kept.notes());
+    var services = StackProtections.bare(state, target).getServicesList();
+    var recorded = StackProtections.specs(stored.getServicesList());
+    var gone = Protections.ofReturn(state, StackProtections.specs(services), recorded, dropped);
+    services = StackProtections.merged(services, gone);
+    var undone = StackProtections.undone(state, stack, target);
+    var kept =
+        Protections.ofRollback(state, StackProtections.specs(services), removals, undone, dropped);
+    var notes = new LinkedHashSet<>(gone.notes());
+    notes.addAll(kept.notes());
+    notes.addAll(Protections.howToRollBack(List.of(gone, kept), name, target.getNumber()));
     var all = later.stream().flatMap(List::stream).toList();
     notes.addAll(StackProtections.spare(kept, all, removals));
     var definition = stored.toBuilder().clearServices();
-    definition.addAllServices(StackProtections.merged(stored.getServicesList(), kept));
+    definition.addAllServices(StackProtections.merged(services, kept));
     for (var service : definition.getServicesBuilderList()) {
-      keepScale(state, service.getSpecBuilder(), undone, notes);
+      keepScale(state, service.getSpecBuilder(), laterSpecs, notes);
     }
     addSecrets(state, name, stored, definition);
     return new RollbackDefinition(
         definition.build().equals(stored) ? stored : renamed(definition, newId.get()),
         removals,
-        notes);
+        List.copyOf(notes));
   }
 
   /// Whether the definition has yet to be stored.
@@ -71,11 +78,11 @@ record RollbackDefinition(StackDefinition definition, Set<String> removals, List
   }
 
   /// A scale to zero is not kept, because a rollback also starts stopped services.
-  private static void keepScale(
+  static void keepScale(
       ClusterState state,
       ServiceSpec.Builder spec,
       List<List<ServiceSpec>> undone,
-      List<String> notes) {
+      Collection<String> notes) {
     var replicas = otherScale(state, spec.build());
     if (replicas > 0
         && undone.stream()
@@ -99,7 +106,7 @@ record RollbackDefinition(StackDefinition definition, Set<String> removals, List
   }
 
   /// Lists the stack's secrets that only the kept routes name, so that their versions are retained.
-  private static void addSecrets(
+  static void addSecrets(
       ClusterState state, String stack, StackDefinition stored, StackDefinition.Builder merged) {
     var secrets = Stacks.members(state, Kinds.SECRET, stack);
     stored.getSecretsList().forEach(each -> secrets.remove(each.getSpec().getName()));
@@ -117,23 +124,14 @@ record RollbackDefinition(StackDefinition definition, Set<String> removals, List
         .flatMap(each -> each.getSpec().getRoutesList().stream());
   }
 
-  private static StackDefinition renamed(StackDefinition.Builder definition, String id) {
+  static StackDefinition renamed(StackDefinition.Builder definition, String id) {
     return definition.setId(id).clearVersion().clearCreatedAt().clearUpdatedAt().build();
   }
 
-  /// Returns the definition of a successful latest revision with the running numbers of replicas,
-  /// or null if they are its own. A deployment resets them, and its rollback needs them back.
-  static @Nullable StackDefinition rescaled(ClusterState state, Stack stack, Supplier<String> id) {
-    if (stack.getRevisionsCount() == 0
-        || Stacks.latest(stack).getState() != DeploymentState.DEPLOYMENT_STATE_DEPLOYED) {
-      return null;
-    }
-    var stored = Stacks.definition(state, Stacks.latest(stack));
-    var definition = stored.toBuilder();
-    for (var service : definition.getServicesBuilderList()) {
-      keepScale(state, service.getSpecBuilder(), List.of(), new ArrayList<>());
-    }
-    return definition.build().equals(stored) ? null : renamed(definition, id.get());
+  private static String unprotected(Route route, ServiceSpec spec) {
+    return ("%1$s stays closed, because no restored route can protect it (to open it to all, run"
+            + " \"skein service update --route-rm %1$s %2$s\")")
+        .formatted(Routes.address(route), spec.getName());
   }
 
   /// Says for each route that the latest revision, a finished rollback, leaves closed why it does.
@@ -149,12 +147,12 @@ record RollbackDefinition(StackDefinition definition, Set<String> removals, List
     }
     for (var target : stack.getRevisionsList()) {
       if (target.getNumber() == rollback.getRestores()) {
-        var restored = routes(Stacks.definition(state, target)).map(Routes::address).toList();
-        routes(definition)
-            .filter(route -> route.hasMaintenance() && !restored.contains(Routes.address(route)))
-            .map(Routes::address)
-            .map("%s stays closed, because no restored route can protect it"::formatted)
-            .forEach(closed::add);
+        var restored = routes(StackProtections.bare(state, target)).map(Routes::address).toList();
+        for (var spec : StackProtections.specs(definition.getServicesList())) {
+          spec.getRoutesList().stream()
+              .filter(route -> route.hasMaintenance() && !restored.contains(Routes.address(route)))
+              .forEach(route -> closed.add(unprotected(route, spec)));
+        }
       }
     }
     return closed;

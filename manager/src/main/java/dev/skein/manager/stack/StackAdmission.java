@@ -117,9 +117,6 @@ public final class StackAdmission {
             stack,
             draft.definition().setId(ids.apply("definition")),
             DeployerRights.limits(principal));
-    // The definition comes first, because it keeps its versions from being collected.
-    var changes = new ArrayList<>(stored(state, definition, name, problems));
-    changes.addAll(draft.versions());
     var revision =
         signed(StackRevision.newBuilder())
             .setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYING)
@@ -136,12 +133,10 @@ public final class StackAdmission {
           .setKeep(request.getCheckpointKeep());
     }
     var kept = new ArrayList<String>();
-    var overlay = StackProtections.overlay(state, stack, definition, revision.build(), kept);
-    // An earlier attempt of this request may have stored another overlay.
-    if (overlay.getServicesCount() > 0
-        || state.objects(Kinds.STACK_DEFINITION).containsKey(overlay.getId())) {
-      changes.addAll(stored(state, overlay, name, problems));
-    }
+    var merged = StackProtections.protect(state, stack, definition, revision.build(), kept);
+    // The definition comes first, because it keeps its versions from being collected.
+    var changes = stored(state, merged, definition, name, problems);
+    changes.addAll(draft.versions());
     var next = StackRevisions.begun(stack, revision, now);
     var dryRun = rehearse(state, changes, next, request.getRegistryAuthsMap().values(), problems);
     dryRun.answer().addAllWarnings(kept);
@@ -175,13 +170,7 @@ public final class StackAdmission {
           ? unchanged(stack, dryRun)
           : decided(state, renewed, dryRun, List.of());
     }
-    stack = renewed;
-    var rescaled = RollbackDefinition.rescaled(state, stack, () -> ids.apply("rescaled"));
-    if (rescaled != null) {
-      changes.addAll(0, stored(state, rescaled, name, problems));
-      var latest = Stacks.latest(stack).toBuilder().setDefinitionId(rescaled.getId());
-      stack = StackRevisions.withLatest(stack, latest);
-    }
+    stack = withRestorePoint(state, renewed, true, changes);
     var ofOthers = DefinitionMapper.ofRunning(state, name).setId(ids.apply("running"));
     ofOthers.addAllUntouched(Stacks.members(state, Kinds.SERVICE, name).keySet());
     var running = NameAuthors.recorded(state, stack, ofOthers, false);
@@ -259,9 +248,9 @@ public final class StackAdmission {
     requireSeen(state, request.getName());
     var stack = StackRevisions.withCompleted(state, StackViews.stack(state, request.getName()));
     requireNotRemoved(state, stack);
-    // The data may follow a rollback that has left it alone, or that has failed.
+    // The data and the protections may follow a rollback that has left them alone, or has failed.
     var number =
-        request.getRevision() == 0 && request.getCheckpoint()
+        request.getRevision() == 0 && (request.getCheckpoint() || !dropped.isEmpty())
             ? Stacks.latest(stack).getRestores()
             : request.getRevision();
     var target =
@@ -273,10 +262,10 @@ public final class StackAdmission {
     var restored =
         RollbackDefinition.of(state, stack, target, dropped, () -> ids.apply("definition"));
     var problems = new StackErrors();
-    var changes =
-        restored.isNew(target)
-            ? stored(state, restored.definition(), request.getName(), problems)
-            : List.<Change>of();
+    var changes = new ArrayList<Change>();
+    if (restored.isNew(target)) {
+      changes.addAll(stored(state, restored.definition(), request.getName(), problems));
+    }
     var staged = new TrialState(state, now);
     staged.apply(changes);
     var revision = signed(StackRevisions.restoring(target, restored));
@@ -293,9 +282,23 @@ public final class StackAdmission {
     if (request.getCheckpoint()) {
       dryRun.answer().setCheckpoint(true).setRestores(target.getNumber());
     }
-    return isCurrent(state, stack, restored.definition(), revision, dryRun)
-        ? unchanged(stack, dryRun)
-        : decided(state, next, dryRun, changes);
+    if (isCurrent(state, stack, restored.definition(), revision, dryRun)) {
+      return unchanged(stack, dryRun);
+    }
+    stack = withRestorePoint(state, stack, false, changes);
+    return decided(state, StackRevisions.begun(stack, revision, now), dryRun, changes);
+  }
+
+  /// @param changes takes the definitions to store
+  private Stack withRestorePoint(
+      ClusterState state, Stack stack, boolean withScale, List<Change> changes) {
+    var point = RestorePoint.of(state, stack, withScale, () -> ids.apply("restore point"));
+    if (point == null) {
+      return stack;
+    }
+    var name = stack.getSpec().getName();
+    changes.addAll(0, stored(state, point.definition(), point.bare(), name, new StackErrors()));
+    return point.stack();
   }
 
   /// Removes the stack with all that belongs to it, unless something outside uses that.
@@ -380,6 +383,23 @@ public final class StackAdmission {
     return changed.build();
   }
 
+  /// Stores a definition with its originals.
+  private static List<Change> stored(
+      ClusterState state,
+      StackDefinition definition,
+      StackDefinition bare,
+      String name,
+      StackErrors problems) {
+    var changes = new ArrayList<>(stored(state, definition, name, problems));
+    var originals = StackProtections.originals(definition, bare);
+    // An earlier attempt of this request may have stored other originals.
+    if (originals.getServicesCount() > 0
+        || state.objects(Kinds.STACK_DEFINITION).containsKey(originals.getId())) {
+      changes.addAll(stored(state, originals, name, problems));
+    }
+    return changes;
+  }
+
   private static List<Change> stored(
       ClusterState state, StackDefinition definition, String name, StackErrors problems) {
     if (definition.getSerializedSize() > DEFINITION_BYTES) {
@@ -439,7 +459,10 @@ public final class StackAdmission {
       return false;
     }
     var latest = Stacks.latest(stored);
-    var present = Stacks.definition(state, latest);
+    var present =
+        asked.getRestores() > 0
+            ? Stacks.definition(state, latest)
+            : StackProtections.bare(state, latest);
     var isRepeated =
         Stacks.isDeploying(stored)
             && stored.equals(stack)

@@ -133,8 +133,10 @@ public final class StackPlanner implements Planner {
     var alive = new HashSet<String>();
     Stacks.KINDS.forEach(kind -> alive.addAll(Stacks.counts(state, kind).keySet()));
     for (var stack : state.objects(Kinds.STACK).values()) {
-      stack.getRevisionsList().forEach(revision -> needed.add(revision.getDefinitionId()));
-      needed.add(StackProtections.overlayId(Stacks.latest(stack).getDefinitionId()));
+      for (var revision : stack.getRevisionsList()) {
+        needed.add(revision.getDefinitionId());
+        needed.add(StackProtections.originalsId(revision.getDefinitionId()));
+      }
       if (!Stacks.isDeploying(stack)
           && !stack.getExpiry().getVolumes()
           && !alive.contains(stack.getSpec().getName())) {

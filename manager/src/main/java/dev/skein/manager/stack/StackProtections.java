@@ -16,25 +16,26 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 
-/// Applies [Protections] to the deployment of a file. Its definition stores only what the file
-/// says, so that the next deployment can tell the file's protections from those added outside it. A
-/// second definition, the overlay, has the services that differ, so that the steps deploy exactly
-/// what was reviewed. Pure.
+/// Applies [Protections] to a stack's definitions. A definition has the protections that it keeps,
+/// so that the steps deploy exactly what was reviewed, on a manager of any release. A second one,
+/// its originals, has the services that differ as they were asked for, so that the next deployment
+/// can tell the file's protections from those added outside it. Pure.
 final class StackProtections {
   private StackProtections() {}
 
-  /// Only the latest revision needs its overlay, and most revisions have none.
-  static String overlayId(String definitionId) {
-    return definitionId + "-kept";
+  /// Most definitions have no originals.
+  static String originalsId(String definitionId) {
+    return definitionId + "-file";
   }
 
-  /// Returns the overlay for a file's definition, with the services that keep something.
+  /// Returns a file's definition with the protections that its services keep.
   ///
   /// @param stack without the revision
   /// @param notes takes what the user is told
-  static StackDefinition overlay(
+  static StackDefinition protect(
       ClusterState state,
       Stack stack,
       StackDefinition file,
@@ -43,27 +44,51 @@ final class StackProtections {
     var services = Stacks.deployed(file, revision);
     var kept = of(state, stack.getRevisionsList(), specs(services), revision.getRemovalsList());
     notes.addAll(kept.notes());
+    return replaced(file, merged(services, kept));
+  }
+
+  /// Returns the originals to store beside a definition.
+  ///
+  /// @param bare the definition without the protections that it keeps
+  static StackDefinition originals(StackDefinition definition, StackDefinition bare) {
+    var same = Set.copyOf(definition.getServicesList());
     return StackDefinition.newBuilder()
-        .setId(overlayId(file.getId()))
-        .addAllServices(
-            merged(services, kept).stream().filter(each -> !services.contains(each)).toList())
+        .setId(originalsId(definition.getId()))
+        .addAllServices(bare.getServicesList().stream().filter(it -> !same.contains(it)).toList())
         .build();
   }
 
-  /// Returns the services that the latest revision deploys, with the protections that they keep. A
-  /// rollback's own definition has those already.
-  static List<StackService> deployed(ClusterState state, Stack stack) {
-    var revision = Stacks.latest(stack);
-    var services = Stacks.deployed(Stacks.definition(state, revision), revision);
-    var overlay = state.objects(Kinds.STACK_DEFINITION).get(overlayId(revision.getDefinitionId()));
-    if (overlay == null || revision.getRestores() > 0) {
-      return services;
+  /// Returns a revision's definition without the protections that were added outside it.
+  static StackDefinition bare(ClusterState state, StackRevision revision) {
+    var definition = Stacks.definition(state, revision);
+    var originals = state.objects(Kinds.STACK_DEFINITION).get(originalsId(definition.getId()));
+    return originals == null ? definition : replaced(definition, originals.getServicesList());
+  }
+
+  private static StackDefinition replaced(StackDefinition definition, List<StackService> services) {
+    var byName = new HashMap<String, StackService>();
+    services.forEach(each -> byName.put(each.getSpec().getName(), each));
+    var changed = definition.toBuilder().clearServices();
+    for (var each : definition.getServicesList()) {
+      changed.addServices(byName.getOrDefault(each.getSpec().getName(), each));
     }
-    var kept = new HashMap<String, StackService>();
-    overlay.getServicesList().forEach(each -> kept.put(each.getSpec().getName(), each));
-    return services.stream()
-        .map(each -> kept.getOrDefault(each.getSpec().getName(), each))
-        .toList();
+    return changed.build();
+  }
+
+  /// Returns the specs that a rollback to `target` undoes, for each later revision. They lack what
+  /// those revisions have only kept, and an edit counts only if it follows the target.
+  static List<List<ServiceSpec>> undone(ClusterState state, Stack stack, StackRevision target) {
+    var files = new ArrayList<List<ServiceSpec>>();
+    for (var revision : stack.getRevisionsList().reversed()) {
+      if (revision.getNumber() > target.getNumber()) {
+        var definition =
+            revision.getRestores() == 0 && revision.getNumber() == target.getNumber() + 1
+                ? bare(state, revision)
+                : file(state, stack.getRevisionsList(), revision);
+        files.add(specs(Stacks.deployed(definition, StackRevision.getDefaultInstance())));
+      }
+    }
+    return files;
   }
 
   /// Merges the running protections into the specs of a file that follows these revisions.
@@ -142,7 +167,7 @@ final class StackProtections {
   private static StackDefinition file(
       ClusterState state, List<StackRevision> revisions, StackRevision revision) {
     if (revision.getRestores() == 0 && !revision.getEdited()) {
-      return Stacks.definition(state, revision);
+      return bare(state, revision);
     }
     return revisions.stream()
         .filter(each -> each.getNumber() == revision.getRestores())

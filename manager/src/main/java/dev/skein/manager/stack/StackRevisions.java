@@ -91,7 +91,7 @@ final class StackRevisions {
     return lastGood(stack.getRevisionsList().subList(0, stack.getRevisionsCount() - 1));
   }
 
-  private static @Nullable StackRevision lastGood(List<StackRevision> revisions) {
+  static @Nullable StackRevision lastGood(List<StackRevision> revisions) {
     return revisions.reversed().stream()
         .filter(each -> each.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED)
         .findFirst()

@@ -11,8 +11,9 @@
 ///    conflicts with a user's newer request.
 /// 4. `OrphanedServices` keeps a service that has left the file from running beside its successor.
 ///
-/// A file's definition lacks the protections that were added outside it: `StackProtections` stores
-/// them beside it. A rollback stores its `RollbackDefinition`, which has them already.
+/// A definition has the protections that were added outside its file, and `StackProtections` stores
+/// the file's own specs beside it. A rollback stores its `RollbackDefinition`, for which
+/// `RestorePoint` has recorded how the last successful revision ran.
 ///
 /// While a revision has `awaited`, the planner takes only `CheckpointSteps` for the volumes that
 /// `CheckpointCoverage` finds, or for a rollback `RevertSteps`, whose jobs `VolumeJobPlanner`

@@ -348,7 +348,9 @@ class KeptProtectionsTest extends ReviewedStack {
     assertRoutes("web", "a.test:80,basic-auth=users");
     assertThat(world.state().byName(Kinds.SECRET, "users")).isNotNull();
     assertThat(Stacks.latest(StackViews.stack(world.state(), "shop")).getMessage())
-        .isEqualTo("rollback to revision 1; service web keeps the password of a.test");
+        .isEqualTo(
+            "rollback to revision 1; service web keeps the password of a.test; to roll that back"
+                + " too, run \"skein stack rollback --to 1 --accept-losses password shop\"");
     routes("web", "a.test:80");
     assertThat(lossesOfFile()).containsExactly("a.test loses its password");
   }
@@ -456,7 +458,8 @@ class KeptProtectionsTest extends ReviewedStack {
 
     assertThat(variables("web")).isEmpty();
     assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_FAILED);
-    assertThat(status().getMessage()).contains("a.test stays closed", "login.test");
+    assertThat(status().getMessage())
+        .contains("a.test stays closed", "login.test", "--route-set a.test,no-forward-auth web");
   }
 
   @Test
@@ -471,7 +474,8 @@ class KeptProtectionsTest extends ReviewedStack {
 
     assertRoutes(
         "web", "a.test/app:80,strip-prefix a.test/app/admin:80,basic-auth=users,maintenance");
-    assertThat(status().getMessage()).contains("a.test/app/admin stays closed");
+    assertThat(status().getMessage())
+        .contains("a.test/app/admin stays closed", "--route-rm a.test/app/admin web");
   }
 
   private void passDeployment() throws Rejection {

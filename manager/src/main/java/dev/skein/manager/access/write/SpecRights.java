@@ -30,6 +30,7 @@ import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.SpecRevision;
@@ -108,7 +109,7 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, DeployerD
       }
     }
     for (var route : spec.getRoutesList()) {
-      for (var name : Routes.secrets(route)) {
+      for (var name : Routes.secrets(withoutPresentSecrets(route))) {
         checkFile(Kinds.SECRET, name, state.byName(Kinds.SECRET, name));
       }
     }
@@ -133,6 +134,39 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, DeployerD
     for (var port : spec.getEndpointSpec().getPortsList()) {
       checkPort(port);
     }
+  }
+
+  /// A route may go on using a secret for the purpose that it already has at that address. Only the
+  /// proxies get such a secret, so an admin's password or certificate gives the tasks no rights.
+  private Route withoutPresentSecrets(Route route) {
+    if (Routes.secrets(route).isEmpty()) {
+      return route;
+    }
+    var rest = route.toBuilder();
+    for (var present :
+        ownRoutes().filter(it -> Routes.address(it).equals(Routes.address(route))).toList()) {
+      if (present.getBasicAuthSecret().equals(route.getBasicAuthSecret())) {
+        rest.clearBasicAuthSecret();
+      }
+      if (present.getCertificateSecret().equals(route.getCertificateSecret())) {
+        rest.clearCertificateSecret();
+      }
+      if (present.getMaintenance().getPageSecret().equals(route.getMaintenance().getPageSecret())) {
+        rest.clearMaintenance();
+      }
+    }
+    return rest.build();
+  }
+
+  /// The routes before the change, with those that a deployment holds while it replaces a service.
+  private Stream<Route> ownRoutes() {
+    return Stream.concat(
+        tenant.state().services().values().stream()
+            .filter(service -> tenant.hasStack(Stacks.owner(Kinds.SERVICE, service)))
+            .flatMap(service -> service.getSpec().getRoutesList().stream()),
+        tenant.state().objects(Kinds.STACK).values().stream()
+            .filter(stack -> tenant.hasStack(stack.getSpec().getName()))
+            .flatMap(stack -> stack.getHeldRoutesList().stream()));
   }
 
   static List<ImageName> images(ServiceSpec spec) {

@@ -123,8 +123,9 @@ public final class ServiceAdmission {
         request.hasVersion(), request.getVersion(), service.getSpecIndex(), service.getVersion());
     if (request.getRollback() && !service.hasPreviousSpec()) {
       throw precondition(
-          "service %s does not have a previous spec: there is nothing to roll back to",
-          service.getSpec().getName());
+          "service %s does not have a previous spec: there is nothing to roll back to%s",
+          service.getSpec().getName(),
+          dropped.isEmpty() ? "" : "; to remove a protection, use \"skein service update\"");
     }
     if (service.hasOneOff()) {
       throw precondition("service %s is a one-off run: it can only be removed", request.getRef());

@@ -5,6 +5,7 @@ import dev.skein.model.route.AuthAddress;
 import dev.skein.model.route.Routes;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.ConvergenceState;
+import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceConvergence;
@@ -24,8 +25,12 @@ public final class ClosedRoutes {
       var reason = route.hasForwardAuth() ? reason(state, route) : "";
       if (!reason.isEmpty()) {
         closed.add(
-            "%s stays closed until its login works, because %s"
-                .formatted(Routes.address(route), reason));
+            "%s stays closed until its login works, because %s (to open it without the login, run \"skein service update %s %s\")"
+                .formatted(
+                    Routes.address(route),
+                    reason,
+                    KeptRoutes.removal(route, LossType.LOSS_TYPE_LOGIN),
+                    spec.getName()));
       }
     }
     return closed;

@@ -3,6 +3,7 @@ package dev.skein.manager.service.protection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.route.RouteGuards;
+import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;
@@ -50,6 +51,10 @@ public final class FileRouteLabels {
     return spec.getLabelsMap().keySet().stream().anyMatch(key -> key.startsWith(PREFIX));
   }
 
+  private static boolean lacks(Route file, Route next) {
+    return !RouteGuards.lost(next, file).isEmpty() || !KeptRoutes.replaced(next, file).isEmpty();
+  }
+
   /// Saves each text of `file` whose route lacks a protection that it has in `spec`.
   private static ServiceSpec withSavedTexts(ServiceSpec file, ServiceSpec spec) {
     var saved = spec.toBuilder();
@@ -60,7 +65,7 @@ public final class FileRouteLabels {
               && !spec.containsLabels(PREFIX + key)
               && LabelRoutes.makesOneOf(file.getRoutesList(), text)
               && LabelRoutes.makesOneOf(spec.getRoutesList(), next)
-              && !RouteGuards.lost(LabelRoutes.route(next), LabelRoutes.route(text)).isEmpty()) {
+              && lacks(LabelRoutes.route(text), LabelRoutes.route(next))) {
             saved.putLabels(PREFIX + key, text);
           }
         });

@@ -9,6 +9,7 @@ import dev.skein.proto.v1.ServiceSpec;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -20,7 +21,7 @@ final class Intent {
   private final boolean isRollback;
   private final Set<LossType> named;
 
-  /// @param replaced the specs of each file that the change replaces
+  /// @param replaced the specs of each file that the change replaces, the latest first
   Intent(List<List<ServiceSpec>> replaced, boolean isRollback, Set<LossType> named) {
     this.specs = replaced.stream().flatMap(List::stream).toList();
     this.tables = replaced.stream().map(Intent::table).toList();
@@ -52,6 +53,31 @@ final class Intent {
   /// @param hadIt asked about the routes that served the address in the replaced files
   boolean removesAt(LossType type, String address, Predicate<Route> hadIt) {
     return isRollback ? named.contains(type) : serving(address).anyMatch(hadIt);
+  }
+
+  /// Whether a service's running value stays in place of the wanted one.
+  boolean keepsValue(
+      LossType type, ServiceSpec running, ServiceSpec wanted, Function<ServiceSpec, ?> value) {
+    var earlier = specs.stream().filter(spec -> spec.getName().equals(running.getName()));
+    return keepsValue(type, earlier.map(value).toList(), value.apply(running), value.apply(wanted));
+  }
+
+  /// Whether the running value of an address stays in place of the wanted one.
+  boolean keepsValueAt(LossType type, Route running, Route wanted, Function<Route, ?> value) {
+    var address = Routes.address(wanted);
+    // A route that a rollback brings back has not got its value from the route above it.
+    return (!isRollback || Routes.address(running).equals(address))
+        && keepsValue(
+            type, serving(address).map(value).toList(), value.apply(running), value.apply(wanted));
+  }
+
+  /// A value that no replaced file has was set outside. It stays until a file changes its own.
+  private boolean keepsValue(LossType type, List<?> earlier, Object running, Object wanted) {
+    return !running.equals(wanted)
+        && !earlier.contains(running)
+        && (isRollback
+            ? !named.contains(type)
+            : (!earlier.isEmpty() && earlier.getLast().equals(wanted)));
   }
 
   /// Whether a replaced file has a route with exactly this address.

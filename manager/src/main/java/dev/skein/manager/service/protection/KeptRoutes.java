@@ -26,6 +26,7 @@ import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -41,6 +42,7 @@ import org.jspecify.annotations.Nullable;
 /// address to whichever route and service gets its requests.
 final class KeptRoutes {
   private final ClusterState state;
+  private final Baseline baseline;
   private final Collection<String> removals;
   private final Intent intent;
   private final String stack;
@@ -53,16 +55,21 @@ final class KeptRoutes {
   /// The routes that differ from the wanted ones, by service and address.
   private final Map<String, Map<String, Route>> changed = new LinkedHashMap<>();
 
-  private final Map<String, List<String>> kept = new HashMap<>();
+  private final Map<String, List<Kept>> kept = new HashMap<>();
   private final Set<String> needed = new TreeSet<>();
 
   KeptRoutes(
-      ClusterState state, List<ServiceSpec> specs, Collection<String> removals, Intent intent) {
+      ClusterState state,
+      Baseline baseline,
+      List<ServiceSpec> specs,
+      Collection<String> removals,
+      Intent intent) {
     this.state = state;
+    this.baseline = baseline;
     this.removals = removals;
     this.intent = intent;
     this.stack = specs.isEmpty() ? "" : Stacks.owner(specs.getFirst());
-    this.present = RouteTable.of(state);
+    this.present = baseline.routes();
     var stored = state.byName(Kinds.STACK, stack);
     this.goal = RouteTable.withoutHeld(state, stored == null ? "" : stored.getId());
     for (var spec : specs) {
@@ -86,8 +93,7 @@ final class KeptRoutes {
   }
 
   private ServiceSpec runningSpec(String name) {
-    var service = state.serviceByName(name);
-    return service == null ? ServiceSpec.getDefaultInstance() : service.getSpec();
+    return baseline.specs().apply(name);
   }
 
   /// The present route of an address, unless it belongs to another stack.
@@ -120,7 +126,12 @@ final class KeptRoutes {
     var address = Routes.address(route);
     var was = servingNow(address);
     var merged = route;
+    var keptTypes = EnumSet.noneOf(LossType.class);
     if (was != null && !route.hasRedirect()) {
+      replaced(was.route(), route).stream()
+          .filter(type -> intent.keepsValueAt(type, was.route(), route, each -> value(type, each)))
+          .forEach(keptTypes::add);
+      merged = guarded(merged, was.route(), keptTypes);
       merged = guarded(merged, was.route(), missing(was.route(), address, route));
     }
     // A further address must not bypass what guards all routes to the same port.
@@ -136,8 +147,22 @@ final class KeptRoutes {
       merged = guarded(merged, siblings.getFirst(), types);
     }
     if (!merged.equals(route)) {
-      put(service, merged, describe(RouteGuards.lost(merged, route), address));
+      keptTypes.addAll(RouteGuards.lost(merged, route));
+      put(service, merged, describe(keptTypes, address), keptTypes);
     }
+  }
+
+  /// Returns the protections that both routes have, but with another password file or login.
+  static List<LossType> replaced(Route was, Route is) {
+    return Stream.of(LOSS_TYPE_PASSWORD, LOSS_TYPE_LOGIN)
+        .filter(RouteGuards.lost(was, RouteGuards.OPEN)::contains)
+        .filter(RouteGuards.lost(is, RouteGuards.OPEN)::contains)
+        .filter(type -> !value(type, was).equals(value(type, is)))
+        .toList();
+  }
+
+  private static Object value(LossType type, Route route) {
+    return type == LOSS_TYPE_PASSWORD ? route.getBasicAuthSecret() : route.getForwardAuth();
   }
 
   /// Protects an address that has no route of its own any more, and falls to a weaker route.
@@ -156,13 +181,17 @@ final class KeptRoutes {
     // With another path, the route would strip another prefix.
     var copyWorks = canCopy && !is.route().getStripPrefix();
     if (canStay && !(copyWorks && intent.replacesRoute(address))) {
-      put(was.service(), was.route().toBuilder().clearFromLabel().build(), "the route " + address);
+      put(
+          was.service(),
+          was.route().toBuilder().clearFromLabel().build(),
+          "the route " + address,
+          types);
     } else if (canCopy) {
       var host = RouteTable.host(address);
       var copy = is.route().toBuilder().setHost(host).setPath(address.substring(host.length()));
       var route = guarded(copy.clearFromLabel().clearAddSlash().build(), was.route(), types);
       var closed = guarded(Routes.closed(route), route, RouteGuards.lost(route, RouteGuards.OPEN));
-      put(is.service(), copyWorks ? route : closed, describe(types, address));
+      put(is.service(), copyWorks ? route : closed, describe(types, address), types);
     } else {
       keepService(was.service());
     }
@@ -199,7 +228,8 @@ final class KeptRoutes {
       put(
           was.service(),
           route.toBuilder().clearFromLabel().build(),
-          "the route " + Routes.address(route));
+          "the route " + Routes.address(route),
+          Set.of());
     }
   }
 
@@ -277,9 +307,25 @@ final class KeptRoutes {
     return "the %s of %s".formatted(String.join(" and ", nouns), address);
   }
 
-  private void put(String service, Route route, String description) {
+  /// Returns the options of `service update` that take a protection from the route.
+  static String removal(Route route, LossType type) {
+    var option =
+        switch (type) {
+          case LOSS_TYPE_PASSWORD -> "no-basic-auth";
+          case LOSS_TYPE_LOGIN -> "no-forward-auth";
+          case LOSS_TYPE_TLS -> "allow-http";
+          default -> "no-allow";
+        };
+    return route.getFromLabel()
+        ? "--label-add ROUTE_LABEL=ROUTE"
+        : "--route-set %s,%s".formatted(Routes.address(route), option);
+  }
+
+  private void put(String service, Route route, String description, Set<LossType> types) {
     changed.computeIfAbsent(service, _ -> new LinkedHashMap<>()).put(Routes.address(route), route);
-    kept.computeIfAbsent(service, _ -> new ArrayList<>()).add(description);
+    var removal = new EnumMap<LossType, String>(LossType.class);
+    types.forEach(type -> removal.put(type, removal(route, type)));
+    kept.computeIfAbsent(service, _ -> new ArrayList<>()).add(new Kept(description, removal));
     goal.add(ServiceSpec.newBuilder().setName(service).addRoutes(route).build());
   }
 
@@ -291,7 +337,7 @@ final class KeptRoutes {
   /// Returns one of the wanted specs with its kept routes.
   ///
   /// @param descriptions takes the names of what is kept
-  ServiceSpec addTo(ServiceSpec spec, List<String> descriptions) {
+  ServiceSpec addTo(ServiceSpec spec, List<Kept> descriptions) {
     var own = Objects.requireNonNull(wanted.get(spec.getName()));
     var routes = routes(own).stream().map(this::withTlsOfHost).toList();
     if (routes.equals(own.getRoutesList())) {

@@ -14,22 +14,23 @@ import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.PortConfig;
-import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.VolumeBackupConfig;
 import java.util.Comparator;
 import java.util.List;
+import java.util.function.Function;
 import java.util.function.Predicate;
 
 /// The part of [Protections] for the allow lists of a service's ports, its backups and its standby.
 ///
 /// @param kept takes the names of what is kept
-record KeptSettings(Service running, Intent intent, List<String> kept) {
+record KeptSettings(ServiceSpec running, Intent intent, List<Kept> kept) {
   ServiceSpec addTo(ServiceSpec wanted) {
-    return withStandby(withBackups(withPorts(wanted)));
+    return withStandby(withBackups(withBackupValues(withPorts(wanted))));
   }
 
   private boolean keeps(LossType type, Predicate<ServiceSpec> hadIt) {
-    return !intent.removes(type, running.getSpec().getName(), hadIt);
+    return !intent.removes(type, running.getName(), hadIt);
   }
 
   private ServiceSpec withPorts(ServiceSpec wanted) {
@@ -43,7 +44,7 @@ record KeptSettings(Service running, Intent intent, List<String> kept) {
   }
 
   private PortConfig limited(PortConfig port) {
-    var same = withSameTarget(running.getSpec(), port);
+    var same = withSameTarget(running, port);
     if (!ServicePorts.isRemote(port)
         || same.isEmpty()
         || same.stream().anyMatch(old -> !AddressLists.widens(allow(old), allow(port)))
@@ -56,7 +57,10 @@ record KeptSettings(Service running, Intent intent, List<String> kept) {
       return port;
     }
     var old = same.getFirst();
-    kept.add("the allow list of port " + Ports.text(Ports.protocol(port), port.getTargetPort()));
+    var text = Ports.text(Ports.protocol(port), port.getTargetPort());
+    var published = port.getPublishedPort() == 0 ? "" : port.getPublishedPort() + ":";
+    var removal = "--publish-add " + published + text;
+    kept.add(new Kept("the allow list of port " + text, LOSS_TYPE_PUBLIC_PORT, removal));
     // Only the routing mesh can enforce the list.
     var limited = port.toBuilder();
     if (ServicePorts.isHostMode(port)) {
@@ -67,7 +71,7 @@ record KeptSettings(Service running, Intent intent, List<String> kept) {
   }
 
   /// The port with the same published number comes first.
-  private static List<PortConfig> withSameTarget(ServiceSpec spec, PortConfig port) {
+  static List<PortConfig> withSameTarget(ServiceSpec spec, PortConfig port) {
     return spec.getEndpointSpec().getPortsList().stream()
         .filter(ServicePorts::isRemote)
         .filter(each -> each.getTargetPort() == port.getTargetPort())
@@ -80,10 +84,50 @@ record KeptSettings(Service running, Intent intent, List<String> kept) {
     return port.getOptions().getAllowList();
   }
 
+  /// Keeps the settings that replace those of the wanted backups.
+  private ServiceSpec withBackupValues(ServiceSpec wanted) {
+    if (!hasSchedule(running) || !wanted.hasVolumeBackup()) {
+      return wanted;
+    }
+    var present = running.getVolumeBackup();
+    var backup = wanted.getVolumeBackup().toBuilder();
+    if (hasSchedule(wanted)
+        && keepsValue(wanted, "schedule", it -> List.of(it.getSchedule(), it.getTimezone()))) {
+      backup.setSchedule(present.getSchedule()).setTimezone(present.getTimezone());
+    }
+    if (keepsValue(wanted, "retention", KeptSettings::retention)) {
+      backup
+          .setKeepLast(present.getKeepLast())
+          .setKeepDaily(present.getKeepDaily())
+          .setKeepWeekly(present.getKeepWeekly())
+          .setKeepMonthly(present.getKeepMonthly());
+    }
+    return wanted.toBuilder().setVolumeBackup(backup).build();
+  }
+
+  private boolean keepsValue(
+      ServiceSpec wanted, String setting, Function<VolumeBackupConfig, ?> value) {
+    var keeps =
+        intent.keepsValue(
+            LOSS_TYPE_BACKUP, running, wanted, spec -> value.apply(spec.getVolumeBackup()));
+    if (keeps) {
+      kept.add(new Kept("its backup " + setting, LOSS_TYPE_BACKUP, "--backup-rm"));
+    }
+    return keeps;
+  }
+
+  private static List<Integer> retention(VolumeBackupConfig backup) {
+    return List.of(
+        backup.getKeepLast(),
+        backup.getKeepDaily(),
+        backup.getKeepWeekly(),
+        backup.getKeepMonthly());
+  }
+
   private ServiceSpec withBackups(ServiceSpec wanted) {
-    var present = running.getSpec().getVolumeBackup();
+    var present = running.getVolumeBackup();
     var keepsSchedule = !hasSchedule(wanted);
-    if (!hasSchedule(running.getSpec())
+    if (!hasSchedule(running)
         || (keepsSchedule && !keeps(LOSS_TYPE_BACKUP, KeptSettings::hasSchedule))) {
       return wanted;
     }
@@ -111,9 +155,11 @@ record KeptSettings(Service running, Intent intent, List<String> kept) {
       return wanted;
     }
     if (keepsSchedule) {
-      kept.add("its backup schedule");
+      kept.add(new Kept("its backup schedule", LOSS_TYPE_BACKUP, "--backup-rm"));
     } else {
-      paths.forEach(path -> kept.add("the backups of " + path));
+      paths.forEach(path ->
+          kept.add(
+              new Kept("the backups of " + path, LOSS_TYPE_BACKUP, "--backup-include-rm " + path)));
     }
     return spec.build();
   }
@@ -123,19 +169,19 @@ record KeptSettings(Service running, Intent intent, List<String> kept) {
   }
 
   private ServiceSpec withStandby(ServiceSpec wanted) {
-    var present = running.getSpec().getStandby();
-    if (!running.getSpec().hasStandby() || StandbyRules.obstacle(wanted) != null) {
+    var present = running.getStandby();
+    if (!running.hasStandby() || StandbyRules.obstacle(wanted) != null) {
       return wanted;
     }
     if (!wanted.hasStandby() && keeps(LOSS_TYPE_STANDBY, ServiceSpec::hasStandby)) {
-      kept.add("its standby");
+      kept.add(new Kept("its standby", LOSS_TYPE_STANDBY, "--standby=false"));
       return wanted.toBuilder().setStandby(present).build();
     }
     if (wanted.hasStandby()
         && present.getFailover()
         && !wanted.getStandby().getFailover()
         && keeps(LOSS_TYPE_STANDBY, file -> file.getStandby().getFailover())) {
-      kept.add("its automatic failover");
+      kept.add(new Kept("its automatic failover", LOSS_TYPE_STANDBY, "--standby-failover=false"));
       var standby = wanted.getStandby().toBuilder().setFailover(true);
       if (present.hasFailoverAfter()) {
         standby.setFailoverAfter(present.getFailoverAfter());

@@ -1,8 +1,11 @@
 package dev.skein.state;
 
 import com.google.protobuf.Timestamp;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Object;
+import dev.skein.proto.v1.RouteProbeResult;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskDesiredChange;
 import dev.skein.proto.v1.TaskState;
@@ -152,7 +155,22 @@ final class TaskKind extends Kind<Task> {
     if (to == TaskState.TASK_STATE_RUNNING && from != to) {
       after.setRunningSince(editor.now());
     }
+    if (answeringPorts(status) > answeringPorts(before.getStatus()) && storesAnswers(editor)) {
+      after.setAnsweringSince(editor.now());
+    }
     return after.build();
+  }
+
+  private static long answeringPorts(TaskStatus status) {
+    return status.getRouteProbesList().stream()
+        .filter(probe -> probe.getResult() == RouteProbeResult.ROUTE_PROBE_RESULT_ANSWERS)
+        .count();
+  }
+
+  /// All managers must apply the log alike, and those of the previous release store no such time.
+  private static boolean storesAnswers(StateEditor editor) {
+    return editor.values(Kinds.CLUSTER).stream()
+        .anyMatch(cluster -> FeatureLevels.level(cluster) >= Feature.FEATURE_SAFE_DEFAULTS_VALUE);
   }
 
   /// The task with its new desired state; null if the change is ignored.

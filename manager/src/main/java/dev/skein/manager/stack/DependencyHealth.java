@@ -7,6 +7,7 @@ import dev.skein.manager.route.state.RouteReadiness;
 import dev.skein.manager.service.query.Convergence;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
@@ -54,8 +55,15 @@ final class DependencyHealth {
   private final boolean isUnready;
 
   DependencyHealth(ClusterState state, Service service, Instant now) {
+    this(state, service, false, now);
+  }
+
+  /// @param isUnchanged whether the service is as the last successful deployment left it. A dead
+  ///   route of such a service, or of a restored one, only leaves a warning.
+  DependencyHealth(ClusterState state, Service service, boolean isUnchanged, Instant now) {
     this.service = service;
-    this.convergence = Convergence.of(state, service, REQUEST, now);
+    var checksReadiness = !isUnchanged && !UpdateStates.isRestored(state, service);
+    this.convergence = Convergence.of(state, service, REQUEST, checksReadiness, now);
     var revisions = new RequirementsCache(service);
     this.tasks =
         state.tasksOfService(service.getId()).stream()
@@ -69,7 +77,8 @@ final class DependencyHealth {
             .map(task -> watchLeft(state, task, now))
             .reduce(Duration.ZERO, DependencyHealth::longer);
     var readiness = new RouteReadiness(state, service, now);
-    this.isUnready = running.stream().anyMatch(task -> readiness.failure(task) != null);
+    this.isUnready =
+        checksReadiness && running.stream().anyMatch(task -> readiness.failure(task) != null);
   }
 
   /// A restarted task has recovered once it has outlived the failed one by the monitor period.
@@ -195,10 +204,11 @@ final class DependencyHealth {
             || service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_ROLLBACK_COMPLETED);
   }
 
-  /// Whether a slot keeps a task that has failed.
+  /// Whether a slot keeps a task that has failed, or has exited although clients need it.
   boolean hasGivenUp() {
     return tasks.stream()
-        .anyMatch(task -> TaskStates.wantsToRun(task) && TaskStates.hasFailed(task));
+        .filter(TaskStates::wantsToRun)
+        .anyMatch(task -> TaskStates.hasFailed(task) || ServiceStates.isMissed(service, task));
   }
 
   /// The most restarts that a slot has had.

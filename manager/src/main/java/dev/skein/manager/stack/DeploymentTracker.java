@@ -84,7 +84,7 @@ final class DeploymentTracker {
   }
 
   private Member taken(StackService wanted, Service service) {
-    var health = new DependencyHealth(state, service, now);
+    var health = new DependencyHealth(state, service, service.getDeployment().getUnchanged(), now);
     var status = health.status();
     var earlier = earlierFailure(status.getName());
     if (earlier != null) {
@@ -151,7 +151,7 @@ final class DeploymentTracker {
       due.add(step);
       return new Member(wanted, waiting, null);
     }
-    var health = new DependencyHealth(state, service, now);
+    var health = new DependencyHealth(state, service, true, now);
     return new Member(wanted, health.status().setState(STACK_SERVICE_STATE_DONE), health);
   }
 

@@ -14,6 +14,7 @@ import dev.skein.manager.stack.state.NameAuthors;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.VmImageRules;
 import dev.skein.manager.volume.state.BackupRepositories;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
@@ -22,6 +23,7 @@ import dev.skein.model.task.FileReference;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.DeploymentMark;
 import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.FieldChange;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.Service;
@@ -98,7 +100,7 @@ final class ServiceDeployStep {
     }
     spec = keeping(present, RelativeBindMounts.kept(present, spec, false, keptBinds));
     spec = RouteLabels.expected(present, spec);
-    var health = new DependencyHealth(state, running, now);
+    var health = new DependencyHealth(state, running, isAsLastDeployed(running), now);
     hasFailedAsRecorded =
         hasEnded(health, running)
             && TaskChangeRules.isSame(
@@ -160,6 +162,15 @@ final class ServiceDeployStep {
   private static boolean hasEnded(DependencyHealth health, Service service) {
     return health.state() == StackServiceState.STACK_SERVICE_STATE_FAILED
         && (!UpdateStates.isPaused(service) || health.hasGivenUp());
+  }
+
+  /// Whether no revision has changed the service since the last successful one.
+  private boolean isAsLastDeployed(Service service) {
+    var mark = service.getDeployment();
+    var good = StackRevisions.earlierGood(stack);
+    return !mark.getStackId().equals(stack.getId())
+        || mark.getUnchanged()
+        || (good != null && mark.getRevision() <= good.getNumber());
   }
 
   /// Tasks that run need no monitoring, unless the deployment before has not seen them through.
@@ -233,7 +244,7 @@ final class ServiceDeployStep {
       ResourceSteps.requireOwn(Kinds.SERVICE, stored, stack.getSpec().getName());
     }
     if (stored != null && action == Action.WATCH) {
-      trial.update(Kinds.SERVICE, marked(stored.toBuilder()));
+      trial.update(Kinds.SERVICE, marked(trial.state(), stored.toBuilder()));
       return List.of();
     }
     requireExternals(trial.state(), spec);
@@ -267,7 +278,7 @@ final class ServiceDeployStep {
     }
     var state = trial.state();
     var ofDeployers = NameAuthors.ofDeployers(state, Stacks.definition(state, revision));
-    var marked = NameAuthors.recorded(state, marked(service), ofDeployers::contains);
+    var marked = NameAuthors.recorded(state, marked(state, service), ofDeployers::contains);
     trial.apply(List.of(stored == null ? ChangeSets.create(marked) : ChangeSets.update(marked)));
     return admitted.warnings();
   }
@@ -289,7 +300,13 @@ final class ServiceDeployStep {
     }
   }
 
-  private Service marked(Service.Builder service) {
+  private Service marked(ClusterState state, Service.Builder service) {
+    var isUnchanged =
+        running != null
+            && isAsLastDeployed(running)
+            && !hasDrifted()
+            && !replacesTasks()
+            && FeatureLevels.level(state.cluster()) >= Feature.FEATURE_SAFE_DEFAULTS_VALUE;
     return service
         .setDeployment(
             DeploymentMark.newBuilder()
@@ -297,6 +314,7 @@ final class ServiceDeployStep {
                 .setRevision(revision.getNumber())
                 .setSpecVersion(service.getSpecVersion())
                 .setReplaced(replacesTasks())
+                .setUnchanged(isUnchanged)
                 .setRestarts(restarts))
         .build();
   }

@@ -12,6 +12,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.dashboard.ViewFixture;
+import dev.skein.manager.plan.World;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.route.query.RouteProblems;
 import dev.skein.model.route.RouteText;
@@ -19,6 +20,7 @@ import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.RouteProbe;
 import dev.skein.proto.v1.RouteProbeResult;
 import dev.skein.state.ChangeSets;
@@ -195,15 +197,20 @@ class RouteDeploymentTest extends StackWorld {
     assertThat(problems()).hasSize(1);
     probed(result(ROUTE_PROBE_RESULT_ANSWERS));
     assertThat(problems()).isEmpty();
+    world.pass(ofSeconds(5));
     assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
   }
 
   @Test
-  void anAnswerEndsTheWait() throws Exception {
+  void anAnswerBeginsTheMonitorPeriod() throws Exception {
+    spec("web").getUpdateConfigBuilder().setMonitor(Times.proto(ofSeconds(5)));
     start();
     probed(result(ROUTE_PROBE_RESULT_REFUSES));
     world.pass(ofSeconds(12));
     probed(result(ROUTE_PROBE_RESULT_ANSWERS));
+    world.pass(ofSeconds(4));
+    assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYING);
+    world.pass(ofSeconds(1));
     assertThat(status().getState()).isEqualTo(DEPLOYMENT_STATE_DEPLOYED);
     assertThat(message()).isEmpty();
   }
@@ -287,5 +294,83 @@ class RouteDeploymentTest extends StackWorld {
     assertThat(problems()).map(Problem::getCausedBy).containsExactly("replicas-failing/web");
     world.scale(service("web").getId(), 0).work();
     assertThat(problems()).isEmpty();
+  }
+
+  /// Deploys `web` and `api`, and then the route of `web` stops answering.
+  private void withADeadRoute() throws Exception {
+    entry("api");
+    deployed();
+    probed(result(ROUTE_PROBE_RESULT_REFUSES).addLoopback(8080));
+  }
+
+  private void failApi() throws Exception {
+    container("api").addArgs("bad");
+    start();
+    world.fail(task("api")).pass(ofSeconds(10));
+    assertThat(status(2).getState()).isEqualTo(DEPLOYMENT_STATE_FAILED);
+  }
+
+  @Test
+  void anotherServicesDeadRouteFailsNoRollback() throws Exception {
+    withADeadRoute();
+    failApi();
+    finish();
+    assertThat(status().getRevision()).isEqualTo(3);
+    assertThat(status().toString()).contains("route shop.test does not answer");
+  }
+
+  @Test
+  void norDoesItFailTheDeploymentAfterAFailedOne() throws Exception {
+    file.setRollbackOnFailure(false);
+    withADeadRoute();
+    failApi();
+    container("api").addArgs("fixed");
+    deployed();
+  }
+
+  @Test
+  void norWhenItsTaskRestartsDuringTheDeployment() throws Exception {
+    file.setRollbackOnFailure(false);
+    withADeadRoute();
+    world.fail(task("web")).settle();
+    failApi();
+    container("api").addArgs("fixed");
+    start();
+    probed(result(ROUTE_PROBE_RESULT_REFUSES).addLoopback(8080));
+    finish();
+  }
+
+  @Test
+  void aChangeThatFailedOnItsRouteFailsEachTime() throws Exception {
+    file.setRollbackOnFailure(false);
+    withADeadRoute();
+    spec("web").setRoutes(0, RouteText.parse("store.test:8080,tls=off"));
+    for (var revision = 2; revision <= 4; revision++) {
+      start();
+      world.pass(ofSeconds(60));
+      assertThat(status(revision).getState()).isEqualTo(DEPLOYMENT_STATE_FAILED);
+    }
+  }
+
+  @Test
+  void aVersionThatExitsWithZeroFailsEachDeploymentAndCostsOneReplica() throws Exception {
+    file.setRollbackOnFailure(false);
+    spec("web").getModeBuilder().getReplicatedBuilder().setReplicas(3);
+    World.restartPolicy(spec("web")).setCondition(RestartCondition.RESTART_CONDITION_ON_FAILURE);
+    deployed();
+    var id = service("web").getId();
+    container("web").addArgs("--help");
+    for (var revision = 2; revision <= 3; revision++) {
+      start();
+      for (var second = 0; second < 30; second++) {
+        world.running(id).stream()
+            .filter(task -> task.getSpecVersion() > 1)
+            .forEach(world::complete);
+        world.passWorking(ofSeconds(1));
+      }
+      assertThat(world.at(id, 1)).hasSize(2);
+      assertThat(status(revision).getState()).isEqualTo(DEPLOYMENT_STATE_FAILED);
+      assertThat(status(revision).getMessage()).contains("exited with code 0");
+    }
   }
 }

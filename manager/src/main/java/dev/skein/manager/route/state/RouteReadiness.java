@@ -64,6 +64,16 @@ public record RouteReadiness(ClusterState state, Service service, Instant now) {
     return left.isZero() ? null : now.plus(left);
   }
 
+  /// Returns when the monitor period of a running task began: when it passed this check, or else
+  /// when it began to run.
+  public Instant readySince(Task task) {
+    var isLater = Times.compare(task.getAnsweringSince(), task.getRunningSince()) > 0;
+    return Times.instant(
+        isLater && routes(task).findAny().isPresent()
+            ? task.getAnsweringSince()
+            : task.getRunningSince());
+  }
+
   private Stream<Route> routes(Task task) {
     var routes = RouteReferences.of(service);
     if (routes.isEmpty() || task.getStatus().hasHealth()) {

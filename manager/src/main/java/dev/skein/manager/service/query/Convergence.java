@@ -47,8 +47,10 @@ public final class Convergence {
   private final Service service;
   private final RequirementsCache revisions;
   private final WaitReasons waitReasons;
+  private final boolean checksReadiness;
 
-  private Convergence(ClusterState state, Service service) {
+  private Convergence(ClusterState state, Service service, boolean checksReadiness) {
+    this.checksReadiness = checksReadiness;
     this.state = state;
     this.service = service;
     this.revisions = new RequirementsCache(service);
@@ -58,7 +60,19 @@ public final class Convergence {
   /// Judges a service. With an empty request, the answer is for a caller that has changed nothing.
   public static ServiceConvergence of(
       ClusterState state, Service service, ConvergenceRequest request, Instant now) {
-    return new Convergence(state, service).answer(request, now);
+    return of(state, service, request, !UpdateStates.isRestored(state, service), now);
+  }
+
+  /// Judges a service for a caller that knows whether its routes are in question.
+  ///
+  /// @param checksReadiness false if a failed [RouteReadiness] check only leaves a warning
+  public static ServiceConvergence of(
+      ClusterState state,
+      Service service,
+      ConvergenceRequest request,
+      boolean checksReadiness,
+      Instant now) {
+    return new Convergence(state, service, checksReadiness).answer(request, now);
   }
 
   private ServiceConvergence answer(ConvergenceRequest request, Instant now) {
@@ -210,7 +224,7 @@ public final class Convergence {
 
   /// Any other route that does not answer prolongs the verification, and then leaves a warning.
   private ServiceConvergence withRoutes(ServiceConvergence decided, RouteReplicas replicas) {
-    var unready = withReadiness(decided, replicas.tasks(), replicas.now());
+    var unready = checksReadiness ? withReadiness(decided, replicas.tasks(), replicas.now()) : null;
     if (unready != null) {
       return unready;
     }
@@ -280,13 +294,14 @@ public final class Convergence {
     return SlotStatusText.isWell(task, state);
   }
 
-  /// The time since the last of these tasks began to run, and at most what the caller has observed.
-  private static Duration stableFor(
-      Collection<Task> running, ConvergenceRequest request, Instant now) {
+  /// The time since the last of these tasks became ready, and at most what the caller has observed.
+  private Duration stableFor(Collection<Task> running, ConvergenceRequest request, Instant now) {
+    var readiness = new RouteReadiness(state, service, now);
     var since =
         request.hasObserved() ? now.minus(Times.duration(request.getObserved())) : Instant.EPOCH;
     for (var task : running) {
-      var began = Times.instant(task.getRunningSince());
+      var began =
+          checksReadiness ? readiness.readySince(task) : Times.instant(task.getRunningSince());
       if (began.isAfter(since) && !RecordedWait.isImpossible(began, now)) {
         since = began;
       }
@@ -304,7 +319,7 @@ public final class Convergence {
           status.getErr().isEmpty() && !JobRuns.isJob(service)
               ? lastFailure(task)
               : status.getErr());
-    } else if (UpdateStates.isReplacing(service)) {
+    } else if (checksReadiness && UpdateStates.isReplacing(service)) {
       var failure = new RouteReadiness(state, service, now).failure(task);
       slot.setProblem(failure == null ? "" : failure.waiting());
     }

@@ -10,6 +10,7 @@ import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.Canary;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.SingleAttempts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.service.Defaults;
@@ -163,7 +164,7 @@ public final class ReconcilePlanner implements Planner {
     }
 
     /// Stops the tasks, whose logs stay. Finished work keeps its slot, so that a start does not
-    /// repeat it.
+    /// repeat it. Work that [must not be repeated][SingleAttempts] fails as interrupted.
     private void halt(Service service) {
       for (var task : state.tasksOfService(service.getId())) {
         var isFinished =
@@ -171,6 +172,11 @@ public final class ReconcilePlanner implements Planner {
                 ? !TaskStates.isLive(task)
                 : ServiceStates.hasCompleted(service, task);
         if (TaskStates.wantsToRun(task) && (!isFinished || ServiceStates.isSkipped(service))) {
+          if (mayEnd > 0 && !isFinished && SingleAttempts.isUsed(service, task)) {
+            var slot = Slot.of(task);
+            plan.create(
+                tasks.successor(service, task, slot, TaskState.TASK_STATE_RUNNING, now).build());
+          }
           shutDown(task);
         }
       }

@@ -273,7 +273,14 @@ public final class EvictPlanner implements Planner {
         plan.wake(new DirtyKey.OfSlot(slot), finishBy);
         return;
       }
-      if (slot.isOfGlobalService() && !SingleAttempts.isUsed(service.service(), task)) {
+      var isOnlyAttempt = SingleAttempts.isUsed(service.service(), task);
+      if (isOnlyAttempt
+          && node.getStatus().getShuttingDown()
+          && TaskStates.isBefore(task.getStatus().getState(), TaskState.TASK_STATE_STARTING)) {
+        // The node stops the task itself, and then reports whether it had started, or goes down.
+        return;
+      }
+      if (slot.isOfGlobalService() && !isOnlyAttempt) {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
         return;
       }

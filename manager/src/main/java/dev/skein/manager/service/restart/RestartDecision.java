@@ -4,7 +4,6 @@ import com.google.protobuf.Timestamp;
 import dev.skein.common.time.Backoff;
 import dev.skein.common.time.Times;
 import dev.skein.model.service.Defaults;
-import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.RestartPolicy;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
@@ -47,12 +46,6 @@ public sealed interface RestartDecision {
       case RESTART_CONDITION_ANY, RESTART_CONDITION_UNSPECIFIED, UNRECOGNIZED ->
           attempt(ended, policy);
     };
-  }
-
-  /// Whether the policy counts the task's end as a failure.
-  static boolean isFailure(Task ended, RestartPolicy policy) {
-    return ended.getStatus().getState() != TaskState.TASK_STATE_COMPLETE
-        || Defaults.restartCondition(policy) == RestartCondition.RESTART_CONDITION_ANY;
   }
 
   /// When the window began in which a replacement of this task counts. Only the tasks of a service

@@ -49,6 +49,11 @@ public final class ServiceStates {
     return hasCompleted(service, task) && (!hasVisitors(service) || isMachine(service));
   }
 
+  /// Whether the task has exited with 0, although it was meant to keep running.
+  public static boolean isMissed(Service service, Task task) {
+    return JobRuns.isComplete(task) && !isDone(service, task);
+  }
+
   /// Whether its tasks are whole systems, for which an exit with 0 is a power-off.
   public static boolean isMachine(Service service) {
     var task = service.getSpec().getTaskTemplate();

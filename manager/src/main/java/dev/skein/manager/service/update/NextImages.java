@@ -21,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Has a task's node fetch the new images before an update stops the task. The successor itself
 /// can't do that: it gets no node while the old task has the capacity, port or address it needs.
+/// Only a node that will take the successor is asked, because another node's answer says nothing.
 record NextImages(ClusterState state, Service service, Instant now) {
   /// Why a task must keep running.
   ///
@@ -34,11 +35,10 @@ record NextImages(ClusterState state, Service service, Instant now) {
     var before = SpecRevisions.template(service, old.getSpecVersion());
     var after = service.getSpec().getTaskTemplate();
     var names = TaskImages.of(after);
-    var node = state.node(old.getNodeId());
-    if (node == null
+    if (!place.getId().equals(old.getNodeId())
         || Set.copyOf(TaskImages.of(before)).containsAll(names)
         || RuntimeKind.of(before) != RuntimeKind.of(after)
-        || !canTell(node, place)) {
+        || !canTell(place)) {
       return null;
     }
     var request =
@@ -56,19 +56,18 @@ record NextImages(ClusterState state, Service service, Instant now) {
     var result = old.getStatus().getNextImages();
     var images = String.join(" and ", names);
     if (!TaskImages.answers(old.getStatus(), request)) {
-      return new Lack("node %s is still fetching %s".formatted(NodeNames.of(node), images), false);
+      return new Lack("node %s is still fetching %s".formatted(NodeNames.of(place), images), false);
     }
     return result.getErr().isEmpty()
         ? null
         : new Lack(
-            "node %s can't fetch %s: %s".formatted(NodeNames.of(node), images, result.getErr()),
+            "node %s can't fetch %s: %s".formatted(NodeNames.of(place), images, result.getErr()),
             true);
   }
 
-  /// Whether the node understands the request, and needs the same variant of an image as the place.
-  private boolean canTell(Node node, Node place) {
+  /// Whether the node understands the request.
+  private boolean canTell(Node node) {
     return FeatureLevels.level(state.cluster()) >= Feature.FEATURE_SAFE_DEFAULTS.getNumber()
-        && FeatureLevels.level(node) >= Feature.FEATURE_SAFE_DEFAULTS.getNumber()
-        && node.getDescription().getPlatform().equals(place.getDescription().getPlatform());
+        && FeatureLevels.level(node) >= Feature.FEATURE_SAFE_DEFAULTS.getNumber();
   }
 }

@@ -55,6 +55,11 @@ record Rollout(boolean rollback, UpdateConfig config, FailureAction action, long
     return parallelism == 0 ? Long.MAX_VALUE : parallelism;
   }
 
+  /// Whether one batch replaces all slots.
+  boolean isAllAtOnce(int slots) {
+    return places(0, 0) >= slots;
+  }
+
   /// The number of slots that may be replaced now.
   ///
   /// @param replaced number of slots already replaced

@@ -5,9 +5,8 @@ import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.SuccessorTrial;
 import dev.skein.manager.route.state.RouteReadiness;
-import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.state.HeldCapacity;
-import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
@@ -305,7 +304,11 @@ final class RolloutProgress {
   }
 
   private boolean hasRunFor(Task task, Duration time) {
-    return isPast(new RecordedWait(Times.instant(task.getRunningSince()), time).end(now));
+    return isPast(new RecordedWait(readySince(task), time).end(now));
+  }
+
+  private Instant readySince(Task task) {
+    return checksPorts() ? readiness().readySince(task) : Times.instant(task.getRunningSince());
   }
 
   private boolean isReady(Task task) {
@@ -357,7 +360,7 @@ final class RolloutProgress {
   }
 
   private boolean endedEarly(Task task, Rollout rollout, Instant since) {
-    if (!TaskStates.hasFailed(task) && !JobRuns.isComplete(task)) {
+    if (!TaskStates.hasFailed(task) && !ServiceStates.isMissed(service.service(), task)) {
       return false;
     }
     var node = state.node(task.getNodeId());
@@ -369,16 +372,15 @@ final class RolloutProgress {
       // The slot's next task shows whether the revision works.
       return false;
     }
-    var policy = service.of(task).getTask().getRestartPolicy();
     var endedAt = Times.instant(task.getUpdatedAt());
-    if (endedAt.isBefore(since) || !RestartDecision.isFailure(task, policy)) {
+    if (endedAt.isBefore(since)) {
       return false;
     }
     // Canaries are watched until they are promoted.
     return !task.hasRunningSince()
         || unready(task) != null
         || rollout.hasCanaries()
-        || !endedAt.isAfter(Times.instant(task.getRunningSince()).plus(rollout.monitor()));
+        || !endedAt.isAfter(readySince(task).plus(rollout.monitor()));
   }
 
   /// Whether the task was not ready by its deadline, or never will be. A global service's task that

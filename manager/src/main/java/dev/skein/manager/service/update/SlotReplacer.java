@@ -4,6 +4,7 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.SuccessorTrial;
+import dev.skein.manager.route.state.RouteReadiness;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.ServicePorts;
@@ -11,6 +12,7 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotData;
 import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.FailureAction;
@@ -40,6 +42,7 @@ final class SlotReplacer {
   private final TaskFactory tasks;
   private final Plan.Builder plan;
   private final Instant now;
+  private final boolean isRestored;
   private boolean lacksPlaces;
   private SuccessorTrial.@Nullable Successor stuck;
   private @Nullable List<NodeFailures> faultsOfNodes;
@@ -78,6 +81,7 @@ final class SlotReplacer {
     this.tasks = tasks;
     this.plan = plan;
     this.now = now;
+    this.isRestored = UpdateStates.isRestored(state, service);
   }
 
   /// Replaces as many slots as are allowed now, up to the limit of a round. This round's changes
@@ -92,8 +96,15 @@ final class SlotReplacer {
     var fetching = 0;
     var unfetched = 0;
     var awaitsFirstBatch = false;
-    var obstacles = Obstacles.NONE;
+    var obstacles = rollout.isAllAtOnce(slots.slotCount()) ? fetchAll(slots) : Obstacles.NONE;
+    if (obstacles.isFinal()) {
+      return obstacles;
+    }
+    var awaitsFetches = obstacles.placeless() > 0;
     for (var history : slots.outOfDate()) {
+      if (awaitsFetches && (!isRestored || protectedTask(history) != null)) {
+        continue;
+      }
       if (begun + fetching == places) {
         return underWay + begun > 0 ? Obstacles.NONE : obstacles;
       }
@@ -121,8 +132,7 @@ final class SlotReplacer {
           obstacles = obstacles.and(lack.reason());
           if (!lack.hasFailed()) {
             fetching++;
-          } else if (rollout.isTooMany(++unfetched, slots.slotCount())
-              && rollout.action() != FailureAction.FAILURE_ACTION_CONTINUE) {
+          } else if (isFinal(++unfetched, slots)) {
             return new Obstacles(unfetched, lack.reason(), false, true);
           }
           continue;
@@ -154,6 +164,42 @@ final class SlotReplacer {
     return underWay + begun > 0 ? Obstacles.NONE : obstacles;
   }
 
+  /// Asks the nodes of all slots for the images, so that an update of all slots at once mixes no
+  /// versions. Returns the fetches that it must wait for, or fail for.
+  private Obstacles fetchAll(RolloutProgress slots) {
+    var obstacles = Obstacles.NONE;
+    var unfetched = 0;
+    for (var history : slots.outOfDate()) {
+      var found = needsPlace(history) ? find(history, service.getSpecVersion()) : null;
+      var lack = found instanceof SuccessorTrial.Place place ? lack(history, place) : null;
+      if (lack != null && !lack.hasFailed()) {
+        obstacles = obstacles.and(lack.reason());
+      } else if (lack != null && isFinal(++unfetched, slots)) {
+        return new Obstacles(unfetched, lack.reason(), false, true);
+      }
+    }
+    return obstacles;
+  }
+
+  /// Whether so many failed fetches end the update. A rollback goes on until its deadline, because
+  /// it must still replace the tasks that crash meanwhile.
+  private boolean isFinal(int unfetched, RolloutProgress slots) {
+    return !isRestored
+        && rollout.isTooMany(unfetched, slots.slotCount())
+        && rollout.action() != FailureAction.FAILURE_ACTION_CONTINUE;
+  }
+
+  /// Returns the slot's task that may stop only once its node has the next images. A rollback
+  /// protects none that does not answer on its routes.
+  private @Nullable Task protectedTask(SlotHistory history) {
+    var task = serving(history);
+    return task != null
+            && isRestored
+            && new RouteReadiness(state, service, now).failure(task) != null
+        ? null
+        : task;
+  }
+
   private @Nullable Task serving(SlotHistory history) {
     return history.filling().stream()
         .filter(task -> DisruptionBudget.isAvailable(task, state))
@@ -163,7 +209,7 @@ final class SlotReplacer {
 
   /// Returns why the slot's healthy task must stay for lack of images, or null.
   private NextImages.@Nullable Lack lack(SlotHistory history, SuccessorTrial.Place place) {
-    var old = serving(history);
+    var old = protectedTask(history);
     return old == null
         ? null
         : new NextImages(state, service, now).require(old, place.node(), plan);

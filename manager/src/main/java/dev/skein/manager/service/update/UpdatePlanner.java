@@ -377,7 +377,8 @@ public final class UpdatePlanner implements Planner {
         return " due to " + unready.cause();
       }
       var status = new WaitReasons(state).explained(failed).getStatus();
-      var why = status.getErr().isEmpty() ? status.getMessage() : status.getErr();
+      var message = JobRuns.isComplete(failed) ? "exited with code 0" : status.getMessage();
+      var why = status.getErr().isEmpty() ? message : status.getErr();
       return " due to failure or early termination of task "
           + failed.getId()
           + (why.isEmpty() ? "" : ": " + why);

@@ -18,6 +18,7 @@ import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.state.SingleAttempts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
@@ -58,7 +59,8 @@ import org.jspecify.annotations.Nullable;
 /// Runs before all planners that change jobs, tasks or claims, because it must decide on what is
 /// committed: claims follow a switch only when that is stored, and a job ends only when they are.
 public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) implements Planner {
-  /// How long a job waits for a node that is down, or for a disruption budget.
+  /// How long a job waits for a node that is down, a disruption budget, or a task that must not be
+  /// repeated.
   public static final Duration PATIENCE = Duration.ofMinutes(10);
 
   /// A backup may have all of its work left when the tasks have stopped.
@@ -69,6 +71,9 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
 
   /// How long a switch waits for an unhealthy target. The job keeps a failover from beginning.
   static final Duration UNHEALTHY_PATIENCE = Duration.ofSeconds(30);
+
+  /// Begins the message of a job that waits for a task that must not be repeated.
+  private static final String AWAITS_ATTEMPT = "waiting for job ";
 
   /// The last pass may copy everything again, and read it on both nodes.
   private static final int FINISHING_PER_COPYING = 3;
@@ -212,6 +217,7 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
       }
       if (!isTargetReady(job)
           || (needsSource(job) && !isReady(job.getSourceNodeId()))
+          || awaitsAttempt(job)
           || isSpared(job)) {
         return;
       }
@@ -230,7 +236,8 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
               ? job.getClaimsList()
               : List.<VolumeClaim>of();
       next.clearClaims().addAllClaims(VolumeClaimPlanner.merged(own, group.claims()));
-      if (job.getMessageCode() == VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS) {
+      if (job.getMessageCode() == VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS
+          || job.getMessage().startsWith(AWAITS_ATTEMPT)) {
         next.clearMessage().clearMessageCode();
       }
       // A task that has only just started must find its data if the job is undone.
@@ -261,6 +268,33 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
       return true;
     }
 
+    /// Whether the job would interrupt a task that [must not be repeated][SingleAttempts]. It waits
+    /// for that task's end, and fails rather than the task. A failover can't wait.
+    private boolean awaitsAttempt(VolumeJob job) {
+      var attempt =
+          VolumeJobs.tasksOf(state, job).stream()
+              .filter(task -> SingleAttempts.isAwaited(task, state))
+              .findFirst();
+      if (attempt.isEmpty() || job.getSourceLost() || StandbySettings.isFailover(job)) {
+        return false;
+      }
+      var name = revisions(attempt.get()).service().getSpec().getName();
+      var message = AWAITS_ATTEMPT + name + " to end, because its restart condition is none";
+      if (hasWaitedOut(job, message, VolumeJobCode.VOLUME_JOB_CODE_UNSPECIFIED)) {
+        fail(job, "gave up " + message);
+      }
+      return true;
+    }
+
+    /// Says what the job waits for before it stops tasks, and returns whether that wait is over.
+    private boolean hasWaitedOut(VolumeJob job, String message, VolumeJobCode code) {
+      if (!job.getMessage().isEmpty()) {
+        return isPast(Times.instant(job.getUpdatedAt()), PATIENCE);
+      }
+      plan.update(job.toBuilder().setMessage(message).setMessageCode(code).build());
+      return false;
+    }
+
     /// Whether the job must wait for a disruption budget. A budget that never allows all of the
     /// job's replicas to stop lets the job go on when no other replica is missing.
     private boolean isSpared(VolumeJob job) {
@@ -281,11 +315,7 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
           continue;
         }
         var message = ReleasedSentences.AWAITS_REPLICAS + service.getSpec().getName();
-        if (job.getMessage().isEmpty()) {
-          var waiting = job.toBuilder().setMessage(message);
-          waiting.setMessageCode(VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS);
-          plan.update(waiting.build());
-        } else if (isPast(Times.instant(job.getUpdatedAt()), PATIENCE)) {
+        if (hasWaitedOut(job, message, VolumeJobCode.VOLUME_JOB_CODE_AWAITS_REPLICAS)) {
           if (!isLimited) {
             continue;
           }

@@ -14,6 +14,7 @@ import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.state.ChangeSets;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -142,5 +143,26 @@ class InterruptedJobTest {
     assertThat(world.nodes("b").passWorking(ofMinutes(3)).running("bill"))
         .map(Task::getNodeId)
         .containsExactly("b");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aStopAndAStartRepeatNothing(boolean global) {
+    start(global);
+    for (var stopped : List.of(true, false)) {
+      world.change(
+          ChangeSets.update(world.service("bill").toBuilder().setStopped(stopped).build()));
+      world.work();
+    }
+    hasFailedAsInterrupted();
+  }
+
+  @Test
+  void aTaskThatPullsWhileItsHostShutsDownRunsElsewhere() {
+    var task = world.create(bill).settle().on("bill", "a");
+    world.report(task, TaskState.TASK_STATE_PREPARING, "").nodes("b");
+    world.node("a", node -> node.setStatus(node.getStatus().toBuilder().setShuttingDown(true)));
+    world.settle().report(task, TaskState.TASK_STATE_SHUTDOWN, "").work();
+    assertThat(world.running("bill")).map(Task::getNodeId).containsExactly("b");
   }
 }

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
 import dev.skein.proto.v1.FailureAction;
+import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.UpdateOrder;
@@ -121,6 +122,30 @@ class FirstBatchTest {
     crashFor(20);
     assertThat(world.at("web", 2)).hasSize(3);
     world.passWorking(ofMinutes(1));
+    assertThat(state()).isEqualTo(UpdateState.UPDATE_STATE_COMPLETED);
+  }
+
+  private void updateToAVersionThatExitsWithZero() {
+    World.restartPolicy(web).setCondition(RestartCondition.RESTART_CONDITION_NONE);
+    update();
+    for (var second = 0; second < 30; second++) {
+      world.running("web").stream()
+          .filter(task -> task.getSpecVersion() > 1)
+          .forEach(world::complete);
+      world.passWorking(ofSeconds(1));
+    }
+  }
+
+  @Test
+  void aServerThatExitsWithZeroCostsOneReplica() {
+    web.getEndpointSpecBuilder().addPortsBuilder().setTargetPort(80).setPublishedPort(8080);
+    updateToAVersionThatExitsWithZero();
+    twoGoodReplicasAreLeft();
+  }
+
+  @Test
+  void aOneTimeCommandMayExitWithZero() {
+    updateToAVersionThatExitsWithZero();
     assertThat(state()).isEqualTo(UpdateState.UPDATE_STATE_COMPLETED);
   }
 }

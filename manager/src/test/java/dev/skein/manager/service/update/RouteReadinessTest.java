@@ -149,4 +149,27 @@ class RouteReadinessTest {
         .map(Task::getId)
         .containsExactlyInAnyOrderElementsOf(tasks.stream().map(Task::getId).toList());
   }
+
+  @Test
+  void aRollbackOnlyWarnsOfADeadRoute() {
+    web.getUpdateConfigBuilder().setFailureAction(FailureAction.FAILURE_ACTION_ROLLBACK);
+    updateTo(result(ROUTE_PROBE_RESULT_REFUSES).addLoopback(8080));
+    probed(world.at("web", 3), result(ROUTE_PROBE_RESULT_REFUSES));
+    world.passWorking(ofSeconds(30));
+    var request = ConvergenceRequest.newBuilder().setRollback(true).build();
+    var outcome = Convergence.of(world.state(), world.service("web"), request, world.now());
+    assertThat(outcome.getState()).isEqualTo(ConvergenceState.CONVERGENCE_STATE_CONVERGED);
+    assertThat(outcome.getMessage()).contains("route shop.test does not answer");
+  }
+
+  @Test
+  void aSlowStarterThatCrashesSoonAfterItAnswersCostsOneReplica() {
+    world.cluster(5);
+    updateTo(result(ROUTE_PROBE_RESULT_REFUSES));
+    probed(world.passWorking(ofSeconds(20)).at("web", 2), result(ROUTE_PROBE_RESULT_ANSWERS));
+    world.changeLeader().passWorking(ofSeconds(2));
+    world.fail(world.at("web", 2).getFirst()).passWorking(ofMinutes(1));
+    assertThat(world.at("web", 1)).hasSize(2);
+    assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_PAUSED);
+  }
 }

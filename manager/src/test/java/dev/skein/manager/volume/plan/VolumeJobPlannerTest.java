@@ -30,6 +30,7 @@ import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
@@ -445,5 +446,35 @@ class VolumeJobPlannerTest {
     assertThatThrownBy(this::move).hasMessageContaining("limit of " + limit + " jobs");
     world.settle();
     assertThat(world.state().objects(Kinds.VOLUME_JOB).size()).isLessThan(limit / 2);
+  }
+
+  /// Begins a backup that must stop a running job, and returns the job's task.
+  private Task backUpBesideAJobThatMustNotBeRepeated() throws Rejection {
+    var bill = stateful("bill", "invoices");
+    bill.getModeBuilder().getReplicatedJobBuilder().setTotalCompletions(1).setMaxConcurrent(1);
+    World.restartPolicy(bill).setCondition(RestartCondition.RESTART_CONDITION_NONE);
+    var task = world.create(bill).work().slot("bill", 1);
+    id = "backup";
+    var backup = draft(id, VolumeJobType.VOLUME_JOB_TYPE_BACKUP, "");
+    backup.getBackupBuilder().setConsistency(BackupConsistency.BACKUP_CONSISTENCY_STOP);
+    VolumeWorld.begin(world, backup, task.getNodeId(), "invoices");
+    report();
+    assertThat(world.passWorking(Duration.ofMinutes(9)).running("bill")).containsExactly(task);
+    assertThat(job().getMessage()).contains("waiting for job bill");
+    return task;
+  }
+
+  @Test
+  void aBackupWaitsForAJobThatMustNotBeRepeated() throws Rejection {
+    world.complete(backUpBesideAJobThatMustNotBeRepeated()).work();
+    reach(VOLUME_JOB_PHASE_DONE);
+    assertThat(job().getMessage()).isEmpty();
+  }
+
+  @Test
+  void aBackupFailsRatherThanInterruptSuchAJob() throws Rejection {
+    var task = backUpBesideAJobThatMustNotBeRepeated();
+    assertThat(world.passWorking(Duration.ofMinutes(1)).running("bill")).containsExactly(task);
+    assertThat(job().getPhase()).isEqualTo(VOLUME_JOB_PHASE_FAILED);
   }
 }

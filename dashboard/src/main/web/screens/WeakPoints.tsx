@@ -13,7 +13,10 @@ export function WeakPoints({ stack }: { stack: string }): VNode {
   const live = useWatch("/skein/v1/stacks/{name}/weak-points", { name: stack }, { everySeconds: 5 });
   const hasLines = live.data?.some(({ Compose }) => Compose.length > 0);
   return (
-    <Card title="Single points of failure" aside={hasLines && <small>With lines to add at the end of the Compose file</small>}>
+    <Card
+      title="Single points of failure"
+      aside={hasLines && <small>With lines to add at the end of the Compose file</small>}
+    >
       {live.failure && !live.data ? (
         <Empty>{sentence(live.failure.message)}</Empty>
       ) : (

@@ -131,12 +131,16 @@ public final class TaskEffectExecutor {
     blocking.execute(
         switch (effect) {
           case PREPARE -> () -> ifWanted(task, this::fetch);
-          case START -> () -> inTurn(starts, task, () -> ifWanted(task, this::start), TaskEvent.StartFailed::new);
+          case START ->
+              () ->
+                  inTurn(
+                      starts, task, () -> ifWanted(task, this::start), TaskEvent.StartFailed::new);
           case TAKE_OVER -> () -> takeOver(task);
           case PROBE -> () -> probe(task);
           case FETCH_NEXT_IMAGES -> nextImagesFetch(task);
           case STOP -> () -> stop(task);
-          case REMOVE -> () -> inTurn(removals, task, () -> remove(task), TaskEvent.RemoveFailed::new);
+          case REMOVE ->
+              () -> inTurn(removals, task, () -> remove(task), TaskEvent.RemoveFailed::new);
         });
   }
 

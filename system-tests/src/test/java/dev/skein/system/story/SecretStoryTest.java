@@ -345,7 +345,8 @@ final class SecretStoryTest {
 
   @Test
   @Order(9)
-  void aShutdownOfTheOnlyManagerStopsEveryTaskByItsSignalAndAllComeBack() throws Exception {
+  void aShutdownOfTheOnlyManagerStopsEveryTaskByItsSignalAndRepeatableOnesComeBack()
+      throws Exception {
     var said = Files.createDirectory(inputs.resolve("said"));
     // The last words take longer than a daemon gets for an ordinary stop.
     var script =
@@ -353,12 +354,10 @@ final class SecretStoryTest {
     var create = "service create -d --restart-condition none --stop-grace-period 1m";
     var how = " --stop-signal SIGUSR1 --name ? ";
     var mount = "type=bind,src=" + said + ",dst=/said";
-    cli.ok(
-        Cli.words(
-            create + how + "--mode replicated-job --process -- sh -c ? ?",
-            "work",
-            script,
-            said.resolve("work").toString()));
+    var job = how + "--mode replicated-job --process -- sh -c ? ?";
+    var retried = create.replace("none", "on-failure");
+    cli.ok(Cli.words(retried + job, "work", script, said.resolve("work").toString()));
+    cli.ok(Cli.words(create + job, "once", script, said.resolve("once").toString()));
     cli.ok(
         Cli.words(
             create + how + "--mode global --network host --mount ? ? sh -c ? /said/box",
@@ -375,7 +374,7 @@ final class SecretStoryTest {
             mount,
             CLUSTER.image(),
             script));
-    var names = List.of("work", "box", "alone");
+    var names = List.of("work", "box", "alone", "once");
     for (var name : names) {
       Await.soon(name + " runs", () -> assertThat(said.resolve(name)).hasContent("started"));
     }
@@ -385,11 +384,15 @@ final class SecretStoryTest {
     names.forEach(name -> assertThat(said.resolve(name)).hasContent("started\nstopped"));
 
     node.start();
-    for (var name : names) {
+    for (var name : List.of("work", "box", "alone")) {
       Await.soon(
           name + " runs again",
           () -> assertThat(said.resolve(name)).hasContent("started\nstopped\nstarted"));
     }
+    Await.soon(
+        "the job that must run once has failed",
+        () -> assertThat(cli.ok("service", "ps", "--no-trunc", "once")).contains("interrupted"));
+    assertThat(said.resolve("once")).hasContent("started\nstopped");
   }
 
   private void awaitPassword(String version) throws Exception {

@@ -24,11 +24,6 @@ import java.util.concurrent.TimeUnit;
 final class StackRemoveCommand {
   private static final long WAIT_NANOS = 100_000_000;
 
-  private static final String VOLUMES_WARNING =
-      "this also removes the volumes of %s, on all nodes. For one day, \"skein volume ls"
-          + " --cluster\" lists their old copies, and \"skein volume recover VOLUME VOLUME\" brings"
-          + " one back";
-
   private StackRemoveCommand() {}
 
   static Leaf leaf() {
@@ -53,7 +48,12 @@ final class StackRemoveCommand {
     var volumes = arguments.is("volumes");
     if (volumes && !arguments.is("force") && Confirmation.canAsk(context)) {
       var stacks = UserText.oneLine(String.join(", ", arguments.positional()));
-      Confirmation.warnFirst(context, arguments, List.of(VOLUMES_WARNING.formatted(stacks)));
+      var warning =
+          ("this also removes the volumes of %s, on all nodes. For one day, \"skein volume ls"
+               + " --cluster\" lists their old copies, and \"skein volume recover VOLUME VOLUME\""
+               + " brings one back")
+              .formatted(stacks);
+      Confirmation.warnFirst(context, arguments, List.of(warning));
     }
     var removed = new ArrayList<String>();
     var code =

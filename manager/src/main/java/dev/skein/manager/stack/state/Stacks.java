@@ -124,9 +124,10 @@ public final class Stacks {
 
   /// The definitions of the revisions that a stack keeps; none if there is no such stack.
   public static Stream<StackDefinition> definitions(ClusterState state, String stack) {
-    return Stream.ofNullable(state.byName(Kinds.STACK, stack))
-        .flatMap(each -> each.getRevisionsList().stream())
-        .map(revision -> definition(state, revision));
+    var stored = state.byName(Kinds.STACK, stack);
+    return stored == null
+        ? Stream.empty()
+        : stored.getRevisionsList().stream().map(revision -> definition(state, revision));
   }
 
   /// The services that a deployment of the definition changes or waits for.

@@ -78,6 +78,7 @@ final class AgeingStoryTest {
           deploy: {mode: global}
         job:
           image: ${BUSYBOX}
+          restart: on-failure
           command: [sh, -c, "date +%s >>/runs/times"]
           volumes: ["${RUNS}:/runs"]
           x-skein: {schedule: "*/20 * * * * *", volume_roaming: true}

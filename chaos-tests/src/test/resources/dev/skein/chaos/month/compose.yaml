@@ -50,6 +50,8 @@ services:
 
   job:
     image: ${BUSYBOX}
+    # Without it, a run on a lost node would hold up the schedule for five minutes.
+    restart: on-failure
     command: [sh, -c, "date +%s >>/runs/times"]
     volumes: ["${RUNS}:/runs"]
     x-skein:

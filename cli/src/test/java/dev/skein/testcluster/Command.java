@@ -19,6 +19,12 @@ public final class Command {
 
   public static Outcome run(List<String> line, Map<String, String> environment)
       throws IOException, InterruptedException {
+    return run(line, environment, PATIENCE_SECONDS);
+  }
+
+  /// Runs a command that may take up to this many seconds.
+  public static Outcome run(List<String> line, Map<String, String> environment, int seconds)
+      throws IOException, InterruptedException {
     var out = Files.createTempFile("skein-out", ".txt");
     var err = Files.createTempFile("skein-err", ".txt");
     try {
@@ -31,14 +37,12 @@ public final class Command {
       var begin = System.nanoTime();
       var process = builder.start();
       try {
-        if (!process.waitFor(PATIENCE_SECONDS, TimeUnit.SECONDS)) {
+        if (!process.waitFor(seconds, TimeUnit.SECONDS)) {
           process.descendants().forEach(ProcessHandle::destroyForcibly);
           throw new AssertionError(
               "%s has not ended after %d s:%n%s%s"
                   .formatted(
-                      String.join(" ", line),
-                      PATIENCE_SECONDS,
-                      Files.readString(out, UTF_8),
+                      String.join(" ", line), seconds, Files.readString(out, UTF_8),
                       Files.readString(err, UTF_8)));
         }
       } finally {

@@ -20,6 +20,10 @@ import java.util.Map;
 /// name server and a proxy on loopback, Docker's forwarding policy, and a network at 10.77.0.0/24.
 final class Laptop implements AutoCloseable {
 
+  /// The whole browser story is one program, which takes ten minutes beside other tests. Each of
+  /// its steps has a limit of its own.
+  private static final int USER_SECONDS = 18 * 60;
+
   /// The host's address in the world.
   static final String ADDRESS = "10.77.0.2";
 
@@ -132,7 +136,8 @@ final class Laptop implements AutoCloseable {
             "NO_PROXY",
             "registry.test," + ADDRESS,
             RegistryConfig.DIRECTORIES_VARIABLE,
-            servers.resolve("certs.d").toString()));
+            servers.resolve("certs.d").toString()),
+        USER_SECONDS);
   }
 
   Outcome onHost(String script) throws IOException, InterruptedException {

@@ -2,6 +2,7 @@ package dev.skein.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.proto.v1.AuditRecord;
 import dev.skein.api.http.ApiLimits;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -101,18 +102,17 @@ class AnonymousConnectionsTest {
   @Test
   void aViewersLinksLoginsAndRefusalsAreRecordedUpToALimit() throws IOException {
     var viewer = cluster.user("eve", "\"Role\": \"viewer\"");
-    var records = cluster.api.monitor.records;
     var client = connect("127.0.0.1");
     for (var line :
         List.of("POST /skein/v1/dashboard/link", "POST /skein/v1/session", "DELETE /nodes/x")) {
       var body = line.endsWith("session") ? "{\"Code\": \"" + viewer + "\"}" : "";
-      records.clear();
+      cluster.api.monitor.records.clear();
       var answered = 0;
       while (ask(client, viewer, line, body).status() != 429) {
         // A new minute may begin meanwhile.
         assertThat(++answered).isLessThan(1_000);
       }
-      assertThat(records).hasSize(answered).hasSizeGreaterThanOrEqualTo(60);
+      assertThat(records()).hasSize(answered).hasSizeGreaterThanOrEqualTo(60);
     }
     assertThat(ask(client, viewer, "GET /nodes", "").status()).isEqualTo(200);
   }
@@ -138,7 +138,14 @@ class AnonymousConnectionsTest {
 
   @Test
   void theAuditLogNamesForWhomALinkWasMade() {
-    assertThat(cluster.api.monitor.records.getLast().getTarget()).isEqualTo("ada");
+    assertThat(records().getLast().getTarget()).isEqualTo("ada");
+  }
+
+  /// Leaves out the results of the fixture's deployments, which are recorded whenever those end.
+  private List<AuditRecord> records() {
+    return cluster.api.monitor.records.stream()
+        .filter(record -> !record.getAction().equals("stack.deploy"))
+        .toList();
   }
 
   private BrowserTab tab(HttpClient browser, HttpClientSocket client) throws Exception {

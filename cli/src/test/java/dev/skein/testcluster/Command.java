@@ -42,7 +42,9 @@ public final class Command {
           throw new AssertionError(
               "%s has not ended after %d s:%n%s%s"
                   .formatted(
-                      String.join(" ", line), seconds, Files.readString(out, UTF_8),
+                      String.join(" ", line),
+                      seconds,
+                      Files.readString(out, UTF_8),
                       Files.readString(err, UTF_8)));
         }
       } finally {

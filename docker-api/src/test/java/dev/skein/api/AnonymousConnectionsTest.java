@@ -2,8 +2,8 @@ package dev.skein.api;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.proto.v1.AuditRecord;
 import dev.skein.api.http.ApiLimits;
+import dev.skein.proto.v1.AuditRecord;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;

@@ -2,6 +2,7 @@ package dev.skein.manager.route.state;
 
 import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
+import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.model.route.Routes;
 import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Route;
@@ -15,8 +16,9 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// The readiness check of a task without a health check: it must answer on the ports of its
-/// service's routes. Only updates and deployments ask, and no result stops a task. Pure.
+/// The readiness check of a task: it must answer on the ports of its service's routes. A health
+/// check is no substitute, because it usually asks localhost. Only updates and deployments ask, and
+/// no result stops a task. Pure.
 ///
 /// A disabled health check disables this check too. Virtual machines have none, because a guest's
 /// software is often installed after its first start.
@@ -55,6 +57,21 @@ public record RouteReadiness(ClusterState state, Service service, Instant now) {
         : new Failure(Routes.address(route), fault, RouteReplicas.isMistake(probe));
   }
 
+  /// Returns the failure of a task that has exited with 0 for good, or null if no route needs it.
+  public @Nullable Failure exit(Task task) {
+    var fault =
+        new RouteFault(
+            "Its task has exited with code 0.",
+            "Keep the server in the foreground, or remove the route.",
+            false);
+    return ServiceStates.isMissed(service, task) && ServiceStates.hasCompleted(service, task)
+        ? routes(task)
+            .findFirst()
+            .map(route -> new Failure(Routes.address(route), fault, true))
+            .orElse(null)
+        : null;
+  }
+
   /// Returns until when the first probe of a running task is awaited; null if it is not.
   public @Nullable Instant probeDue(Task task) {
     if (routes(task).allMatch(route -> RouteReplicas.probe(task, route) != null)) {
@@ -76,11 +93,12 @@ public record RouteReadiness(ClusterState state, Service service, Instant now) {
 
   private Stream<Route> routes(Task task) {
     var routes = RouteReferences.of(service);
-    if (routes.isEmpty() || task.getStatus().hasHealth()) {
+    if (routes.isEmpty()) {
       return Stream.empty();
     }
     var spec = SpecRevisions.template(service, task.getSpecVersion());
-    return Vms.isVm(spec) || spec.getContainerSpec().getHealthcheck().getTestCount() > 0
+    var test = spec.getContainerSpec().getHealthcheck().getTestList();
+    return Vms.isVm(spec) || (!test.isEmpty() && test.getFirst().equals("NONE"))
         ? Stream.empty()
         : routes.stream().filter(route -> !route.hasRedirect() && !route.hasMaintenance());
   }

@@ -124,7 +124,7 @@ public final class Convergence {
       var guest = withGuest(decided, now);
       return guest != null
           ? guest
-          : withRoutes(decided, new RouteReplicas(state, service, achieved, now));
+          : withRoutes(decided, tasks, new RouteReplicas(state, service, achieved, now));
     }
     var lost =
         decided.getState() == ConvergenceState.CONVERGENCE_STATE_PROGRESSING ? lostReplica() : null;
@@ -192,12 +192,12 @@ public final class Convergence {
   /// A task that fails its readiness check prolongs the verification until its progress deadline,
   /// and then fails the service. Returns null if there is no such task.
   private @Nullable ServiceConvergence withReadiness(
-      ServiceConvergence decided, List<Task> tasks, Instant now) {
+      ServiceConvergence decided, Collection<Task> tasks, Instant now) {
     var readiness = new RouteReadiness(state, service, now);
     var patience = Defaults.updateProgressDeadline(service.getSpec().getUpdateConfig());
     ServiceConvergence.Builder waiting = null;
     for (var task : tasks) {
-      var failure = readiness.failure(task);
+      var failure = isWell(task) ? readiness.failure(task) : readiness.exit(task);
       if (failure == null) {
         continue;
       }
@@ -223,8 +223,9 @@ public final class Convergence {
   }
 
   /// Any other route that does not answer prolongs the verification, and then leaves a warning.
-  private ServiceConvergence withRoutes(ServiceConvergence decided, RouteReplicas replicas) {
-    var unready = checksReadiness ? withReadiness(decided, replicas.tasks(), replicas.now()) : null;
+  private ServiceConvergence withRoutes(
+      ServiceConvergence decided, Collection<Task> tasks, RouteReplicas replicas) {
+    var unready = checksReadiness ? withReadiness(decided, tasks, replicas.now()) : null;
     if (unready != null) {
       return unready;
     }

@@ -13,6 +13,7 @@ import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.FailureAction;
+import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.RouteProbe;
 import dev.skein.proto.v1.RouteProbeResult;
 import dev.skein.proto.v1.ServiceConvergence;
@@ -84,6 +85,30 @@ class RouteReadinessTest {
     assertThat(status().getMessage()).contains("only on a loopback address", "0.0.0.0:8080");
   }
 
+  /// Such a check usually asks localhost, and so passes although no client gets an answer.
+  @Test
+  void aHealthCheckDoesNotHideAVersionOnLoopback() {
+    web.getTaskTemplateBuilder()
+        .getContainerSpecBuilder()
+        .getHealthcheckBuilder()
+        .addTest("CMD")
+        .addTest("true");
+    updateTo(result(ROUTE_PROBE_RESULT_REFUSES).addLoopback(8080));
+    assertThat(world.at("web", 1)).hasSize(2);
+    assertThat(status().getMessage()).contains("only on a loopback address");
+  }
+
+  @Test
+  void aNewServiceThatExitsWithZeroFails() {
+    web.getTaskTemplateBuilder()
+        .getRestartPolicyBuilder()
+        .setCondition(RestartCondition.RESTART_CONDITION_ON_FAILURE);
+    world.create(web).work().running("web").forEach(world::complete);
+    world.passWorking(ofMinutes(1));
+    assertThat(convergence().getState()).isEqualTo(ConvergenceState.CONVERGENCE_STATE_FAILED);
+    assertThat(convergence().getMessage()).contains("shop.test", "exited with code 0");
+  }
+
   @Test
   void eachSlowStarterIsAwaited() {
     updateTo(result(ROUTE_PROBE_RESULT_REFUSES));
@@ -123,12 +148,11 @@ class RouteReadinessTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"disabled", "health check", "maintenance"})
+  @ValueSource(strings = {"disabled", "maintenance"})
   void thePortIsNoCheckWith(String reason) {
     var check = web.getTaskTemplateBuilder().getContainerSpecBuilder().getHealthcheckBuilder();
     switch (reason) {
       case "disabled" -> check.addTest("NONE");
-      case "health check" -> check.addTest("CMD").addTest("true");
       default -> web.setRoutes(0, RouteText.parse("shop.test:8080,tls=off,maintenance"));
     }
     updateTo(result(ROUTE_PROBE_RESULT_REFUSES).addLoopback(8080));

@@ -94,6 +94,9 @@ abstract class ProjectDataStory extends ContainerLabStory {
     lab.node(home).start();
     skein("stack deploy -c ? keep", file("db", "c", "/db"));
     awaitRows("keep_db", "abc");
+    Await.soon(
+        "both nodes answer the leader again",
+        () -> assertThat(manager.run("volume", "ls", "--cluster").ok().err()).isEmpty());
 
     skein("volume move ? --to ?", VOLUME, home.equals("m1") ? "w1" : "m1");
     awaitRows("keep_db", "abcc");

@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Locator, Page } from "playwright-core";
-import { shows, skein } from "./browser";
+import { PATIENCE_MS, shows, skein } from "./browser";
 import type { Watcher } from "./checks";
 import { asEachRole, button, go, statusOfPost } from "./tabs";
 
@@ -109,6 +109,11 @@ export async function stopsStartsAndRunsAJob(admin: Watcher): Promise<void> {
       .getByText("began a run")
       .nth(role === "admin" ? 1 : 0)
       .waitFor();
+    // Stopping the stack would fail a run that has not ended.
+    const deadline = Date.now() + PATIENCE_MS;
+    while (!(await skein("service", "ps", `${STACK}_report`)).includes("Complete")) {
+      assert(Date.now() < deadline, "the job's run has not completed");
+    }
 
     await go(tab, `/${role === "admin" ? db : stack}`, "Recent events");
     await button(page, "Stop").click();

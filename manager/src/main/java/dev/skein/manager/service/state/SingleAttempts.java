@@ -42,7 +42,7 @@ public final class SingleAttempts {
 
   /// The error of the task that takes the slot of an interrupted one.
   public static String error(Task interrupted) {
-    return "task %s was interrupted, and its outcome is unknown: check its work before you run the job again"
+    return "task %s was interrupted, and its outcome is unknown (check its work before you run the job again)"
         .formatted(interrupted.getId());
   }
 }

@@ -19,7 +19,6 @@ import dev.skein.manager.plan.cluster.CaRotationPlanner;
 import dev.skein.manager.plan.cluster.FeatureLevelPlanner;
 import dev.skein.manager.plan.reap.ReapPlanner;
 import dev.skein.manager.plan.reap.SecretVersionReaper;
-import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.plan.schedule.SchedulePlanner;
 import dev.skein.manager.service.reconcile.CronJobPlanner;
 import dev.skein.manager.service.reconcile.ReconcilePlanner;
@@ -60,9 +59,7 @@ public final class Planners {
   /// @param ids creates the ids of new objects
   public static List<Planner> create(IdSource ids, LeaseGrants grants) {
     var tasks = new TaskFactory(ids);
-    var claims =
-        new VolumeClaimPlanner(
-            (service, node) -> NodeRequirements.of(service).constraintsHold(node));
+    var claims = new VolumeClaimPlanner();
     return List.of(
         new OwnerPlanner(),
         new FeatureLevelPlanner(FeatureLevels.PROGRAM),

@@ -72,7 +72,7 @@ public final class StrandedReplicas {
       var group = VolumeGroup.of(state, task);
       return DrainMovePlanner.obstacle(state, node, group, now) == null;
     }
-    var homes = VolumeLocator.of(state, service, service.getSpec().getTaskTemplate(), _ -> true);
+    var homes = VolumeLocator.of(state, service, service.getSpec().getTaskTemplate());
     if ((homes.containsKey(task.getSlot()) && !VolumeJobs.keepsReplica(state, node, task, now))
         || state.tasksOfService(service.getId()).stream().anyMatch(this::findsNoNode)) {
       return false;

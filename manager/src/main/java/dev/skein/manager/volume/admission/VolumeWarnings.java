@@ -2,7 +2,6 @@ package dev.skein.manager.volume.admission;
 
 import dev.skein.manager.access.owner.OwnerWarnings;
 import dev.skein.manager.mutation.AdmissionResult;
-import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -54,7 +53,7 @@ public final class VolumeWarnings {
         continue;
       }
       var old = before.serviceByName(name);
-      var had = old == null ? claimed(before, service) : homes(before, old);
+      var had = homes(before, old == null ? service : old);
       var has = homes(after, service);
       if (old != null) {
         warnings.addAll(unmounted(before, old, service, has.keySet()));
@@ -158,18 +157,7 @@ public final class VolumeWarnings {
   }
 
   private static Map<Integer, VolumeLocator.Home> homes(ClusterState state, Service service) {
-    var requirements = NodeRequirements.of(service);
-    // A node gets the role of its spec only a moment after the command.
-    return VolumeLocator.of(
-        state,
-        service,
-        requirements.task(),
-        node -> requirements.constraintsHold(node.toBuilder().clearRole().build()));
-  }
-
-  /// Returns the nodes where an earlier service of the same name has left a new service's volumes.
-  private static Map<Integer, VolumeLocator.Home> claimed(ClusterState state, Service service) {
-    return VolumeLocator.of(state, service, service.getSpec().getTaskTemplate(), _ -> true);
+    return VolumeLocator.of(state, service, service.getSpec().getTaskTemplate());
   }
 
   private static boolean hasVolumes(@Nullable Service service) {

@@ -27,7 +27,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.BiPredicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -36,9 +35,7 @@ import java.util.stream.Stream;
 /// again. A node gets a claim only through a task that the scheduler has given it.
 ///
 /// Runs before the planners that replace tasks.
-///
-/// @param allows whether a node satisfies a service's constraints
-public record VolumeClaimPlanner(BiPredicate<Service, Node> allows) implements Planner {
+public final class VolumeClaimPlanner implements Planner {
 
   /// The room for one node's claims. Claims of removed services are evicted first, then new claims
   /// are dropped.
@@ -120,21 +117,12 @@ public record VolumeClaimPlanner(BiPredicate<Service, Node> allows) implements P
       if (heir == null) {
         continue;
       }
-      var held = left.stream().filter(claim -> wouldRelease(state, claim, former, heir)).toList();
-      var passed = left.stream().filter(claim -> !held.contains(claim)).toList();
-      claims.merge(heir.getId(), passed, VolumeClaimPlanner::merged);
+      claims.merge(heir.getId(), left, VolumeClaimPlanner::merged);
       var stored = heir.getVolumeClaimsList();
-      if (merged(stored, passed).equals(stored)) {
-        claims.put(former.getId(), held);
+      if (merged(stored, left).equals(stored)) {
+        claims.put(former.getId(), List.of());
       }
     }
-  }
-
-  /// A new node lacks the labels, and may lack the role, that a constraint asks for. A claim on it
-  /// would tie nothing, and the replica would start elsewhere without its data.
-  private boolean wouldRelease(ClusterState state, VolumeClaim claim, Node former, Node heir) {
-    var service = state.serviceByName(claim.getService());
-    return service != null && allows.test(service, former) && !allows.test(service, heir);
   }
 
   public static List<VolumeClaim> merged(List<VolumeClaim> first, List<VolumeClaim> second) {

@@ -113,7 +113,7 @@ public record CopyNodeSelector(VolumeQueries questions) implements ExecBroker.Vo
           VolumeReferences.mounted(service, service.getSpec(), Node.getDefaultInstance()).get(name);
       if (slot != null) {
         var needs = NodeRequirements.of(service);
-        var home = VolumeLocator.of(state, service, needs.task(), needs::constraintsHold).get(slot);
+        var home = VolumeLocator.of(state, service, needs.task()).get(slot);
         if (home != null) {
           return home.node();
         }

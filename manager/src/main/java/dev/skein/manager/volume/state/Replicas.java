@@ -39,7 +39,7 @@ public final class Replicas {
     // A named volume pins its replica anyway, which saves the search for claims.
     var hasClaim =
         VolumeLocator.volumesOf(revision).isEmpty()
-            && !VolumeLocator.of(state, service, revision, _ -> true).isEmpty();
+            && !VolumeLocator.of(state, service, revision).isEmpty();
     return ReplicaTraits.of(service.getSpec(), revision, new Observed(hasClaim, isShared));
   }
 

@@ -42,7 +42,8 @@ public final class UnclaimedVolumes {
   private final boolean isInProject;
   private final Map<String, List<Home>> holders = new HashMap<>();
 
-  /// Prepares the search for the tasks of one revision, whose constraints `allowed` tests.
+  /// Prepares the search for the tasks of one revision, whose constraints `allowed` tests. They
+  /// choose among data that is not yet a replica's own, and never release a replica from its own.
   public UnclaimedVolumes(
       ClusterState state, Service service, TaskSpec spec, Predicate<Node> allowed) {
     this.state = state;
@@ -55,10 +56,10 @@ public final class UnclaimedVolumes {
 
   /// Returns the homes of the service's replicas by slot: their own, or else those found for them.
   public Map<Integer, Home> homes() {
-    var own = VolumeLocator.of(state, service, spec, allowed);
+    var own = VolumeLocator.of(state, service, spec);
     var sources = sources();
     var reporters = isInProject ? VolumeClaimHolders.of(state) : new ArrayList<Node>();
-    reporters.removeIf(node -> !hasAnonymousData(node) || !allowed.test(node));
+    reporters.removeIf(node -> !hasAnonymousData(node));
     if (sources.isEmpty() && reporters.isEmpty()) {
       return own;
     }

@@ -142,11 +142,10 @@ public final class VolumeLocator {
   }
 
   /// The homes that a service's own claims give its replicas, by slot. A named volume counts first.
+  /// Constraints play no part: a replica whose node they exclude waits.
   ///
   /// @param spec the revision whose tasks are to be placed
-  /// @param allowed the service's constraints: a user who excludes a node wants the replica to move
-  public static Map<Integer, Home> of(
-      ClusterState state, Service service, TaskSpec spec, Predicate<Node> allowed) {
+  public static Map<Integer, Home> of(ClusterState state, Service service, TaskSpec spec) {
     var volumes = volumesOf(spec);
     if (service.getSpec().getVolumeRoaming()
         || (volumes.isEmpty() && !Stacks.isInProject(state, service))) {
@@ -157,20 +156,23 @@ public final class VolumeLocator {
       for (var claim : node.getVolumeClaimsList()) {
         if (claim.getService().equals(service.getSpec().getName())
             && mounts(spec, claim.getVolume())) {
-          var holder = allowed.test(node) ? node : VolumeClaimHolders.heir(state, node);
-          if (holder != null && allowed.test(holder)) {
-            var home = new Home(holder, claim);
-            var isNamed = volumes.contains(claim.getVolume());
-            for (var slot : claim.getSlotsList()) {
-              homes.merge(
-                  slot,
-                  home,
-                  (old, _) -> isNamed && !volumes.contains(old.claim.getVolume()) ? home : old);
-            }
+          var home = new Home(node, claim);
+          var isNamed = volumes.contains(claim.getVolume());
+          for (var slot : claim.getSlotsList()) {
+            homes.merge(
+                slot,
+                home,
+                (old, _) -> isNamed && !volumes.contains(old.claim.getVolume()) ? home : old);
           }
         }
       }
     }
     return homes;
+  }
+
+  /// The same; the predicate is ignored.
+  public static Map<Integer, Home> of(
+      ClusterState state, Service service, TaskSpec spec, Predicate<Node> unused) {
+    return of(state, service, spec);
   }
 }

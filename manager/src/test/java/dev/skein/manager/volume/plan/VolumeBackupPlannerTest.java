@@ -196,7 +196,7 @@ class VolumeBackupPlannerTest {
           .map(node -> node.getId() + " " + VolumeGroup.replicas(node.getVolumeClaimsList()))
           .containsExactly(
               request.getDropNodes() ? "new []" : "new [plain.1]", "z [reader.1, db.1]");
-      var claims = new VolumeClaimPlanner((_, _) -> true);
+      var claims = new VolumeClaimPlanner();
       assertThat(claims.plan(restored, DirtyKeys.everythingIn(restored), world.now()).changes())
           .as("the tasks of the former node take no claims back")
           .isEmpty();

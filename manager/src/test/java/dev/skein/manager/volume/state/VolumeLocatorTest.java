@@ -20,12 +20,10 @@ import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRefusal;
 import dev.skein.proto.v1.NodeRemark;
-import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.ServiceConvergence;
 import dev.skein.proto.v1.ServiceSpec;
-import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeUser;
@@ -255,7 +253,7 @@ class VolumeLocatorTest {
     leave("z");
     rejoin("z2", "z");
     assertThat(node(1)).isEmpty();
-    assertThat(reason(1)).endsWith("as node z2, which does not satisfy node.labels.db==1)");
+    assertThat(reason(1)).startsWith("waiting for node z2,");
     assertThat(remove("z")).isEmpty();
     assertThat(node(1)).isEmpty();
 
@@ -280,19 +278,6 @@ class VolumeLocatorTest {
     // These nodes run no containers.
     constrain("node.id!=z");
     assertThat(node(1)).isEqualTo("z2");
-  }
-
-  @Test
-  void aChangeOfRoleThatReleasesAReplicaSaysSo() throws Rejection {
-    world.node("z", node -> node.setRole(NodeRole.NODE_ROLE_WORKER));
-    constrain("node.role==worker");
-    var promoted =
-        world.state().node("z").getSpec().toBuilder().setRole(NodeRole.NODE_ROLE_MANAGER);
-    var request = UpdateNodeRequest.newBuilder().setRef("z").setSpec(promoted);
-    assertThat(command(new Mutation.UpdateNode(request.build(), world.now())))
-        .singleElement()
-        .asString()
-        .startsWith("db.1 may now start without its data");
   }
 
   @Test
@@ -363,30 +348,14 @@ class VolumeLocatorTest {
     renamed.getTaskTemplateBuilder().getContainerSpecBuilder().getMountsBuilder(0).setSource("dta");
     assertThat(update(renamed)).containsExactly(parted);
     assertThat(update(container())).isEmpty();
-    var constrained = container();
-    var placement = constrained.getTaskTemplateBuilder().getPlacementBuilder();
-    placement.addConstraints("node.hostname==a");
-    assertThat(update(constrained)).containsExactly(parted);
-    placement.setConstraints(0, "node.labels.disk!=slow");
-    assertThat(update(constrained)).isEmpty();
-    var labelled =
-        world.state().node("z").getSpec().toBuilder()
-            .setRole(NodeRole.NODE_ROLE_WORKER)
-            .putLabels("disk", "slow");
-    var request = UpdateNodeRequest.newBuilder().setRef("z").setSpec(labelled);
-    assertThat(command(new Mutation.UpdateNode(request.build(), world.now())))
-        .containsExactly(parted);
   }
 
   @Test
-  void aConstraintAgainstTheNodeFreesTheReplica() {
-    world.update(
-        "db",
-        spec -> {
-          spec.getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.hostname==a");
-          return spec;
-        });
-    assertThat(node(1)).isEqualTo("a");
+  void aConstraintAgainstTheNodeDoesNotFreeTheReplica() {
+    constrain("node.hostname==a");
+    assertThat(node(1)).isEqualTo("z");
+    world.fail(world.slot("db", 1));
+    assertThat(node(1)).isEmpty();
   }
 
   @Test

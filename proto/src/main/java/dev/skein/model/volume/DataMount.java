@@ -3,6 +3,7 @@ package dev.skein.model.volume;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.TaskSpec;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -92,6 +93,27 @@ public record DataMount(MountSpec spec, Storage storage) {
   /// Whether a template gives each node its own files.
   public boolean isPerNode() {
     return PER_NODE.matcher(String.join("\n", location())).find();
+  }
+
+  /// The volume's name or the normalized path, as a volume claim names it.
+  public String source() {
+    var source = spec.getSource();
+    if (source.isEmpty()) {
+      return spec.getVolumeOptions().getDriverConfig().getOptionsOrDefault("device", "");
+    }
+    return NodePaths.isPath(source) ? Path.of(source).normalize().toString() : source;
+  }
+
+  /// Whether every node finds the same files. The managers ask their class `Shares`.
+  ///
+  /// @param roams whether `--volume-roaming` declares the service's host paths to be shares
+  /// @param reported the sources that nodes have reported as shares
+  public boolean isShare(boolean roams, List<String> reported) {
+    var isOnServer =
+        storage == Storage.SERVER
+            || (storage == Storage.HOST_PATH && roams)
+            || (!reported.isEmpty() && reported.contains(source()));
+    return isOnServer && !isPerNode();
   }
 
   /// Whether both mounts name the same files.

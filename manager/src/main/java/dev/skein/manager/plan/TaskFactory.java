@@ -3,9 +3,7 @@ package dev.skein.manager.plan;
 import dev.skein.common.time.Times;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.manager.service.state.SingleAttempts;
 import dev.skein.manager.service.state.Slot;
-import dev.skein.manager.service.state.SlotData;
 import dev.skein.model.replica.Singletons;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -16,7 +14,7 @@ import dev.skein.state.IdSource;
 import dev.skein.state.SpecRevisions;
 import java.time.Instant;
 
-/// Creates new tasks. As thread-safe as its id source.
+/// Creates new tasks. Planners get theirs from `Successors`. As thread-safe as its id source.
 public final class TaskFactory {
   private final IdSource ids;
 
@@ -46,36 +44,6 @@ public final class TaskFactory {
         .setSingleton(isSingleton)
         .setDesiredState(isSingleton ? TaskState.TASK_STATE_READY : desired)
         .setStatus(allocated ? pending(now) : status(TaskState.TASK_STATE_NEW, "created", now));
-  }
-
-  /// A replacement outside of updates. It keeps the slot's revision: only the update planner
-  /// changes that, and it may have stopped for a reason.
-  ///
-  /// The replacement of a task that [must not be repeated][SingleAttempts] has failed already.
-  public Task.Builder successor(
-      Service service, Task task, Slot slot, TaskState desired, Instant now) {
-    var version =
-        SpecRevisions.has(service, task) ? task.getSpecVersion() : service.getSpecVersion();
-    var successor = withRestartsOf(task, create(service, slot, version, desired, now));
-    if (SingleAttempts.isUsed(service, task)) {
-      var failed = status(TaskState.TASK_STATE_FAILED, "not repeated", now);
-      return successor
-          .setNodeId(task.getNodeId())
-          .setDesiredState(TaskState.TASK_STATE_RUNNING)
-          .setStatus(failed.setErr(SingleAttempts.error(task)));
-    }
-    return SlotData.passOn(service, task, successor);
-  }
-
-  /// Lets a successor continue its predecessor's counts of restarts and failures.
-  public static Task.Builder withRestartsOf(Task task, Task.Builder successor) {
-    if (task.hasRestartWindowStart()) {
-      successor.setRestartWindowStart(task.getRestartWindowStart());
-    }
-    return successor
-        .setRestarts(task.getRestarts())
-        .setRestartStreak(task.getRestartStreak())
-        .addAllFailures(task.getFailuresList());
   }
 
   /// A status that the managers give a task.

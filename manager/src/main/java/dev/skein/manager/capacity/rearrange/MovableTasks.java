@@ -1,13 +1,10 @@
 package dev.skein.manager.capacity.rearrange;
 
-import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.NamespaceAffinity;
 import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.DisruptionBudget;
-import dev.skein.manager.service.state.FailedMoves;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
-import dev.skein.manager.service.state.SlotData;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
@@ -22,9 +19,7 @@ import dev.skein.proto.v1.Move;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -126,22 +121,6 @@ public final class MovableTasks {
           "%s %s, so it stops before its new task starts".formatted(name, traits.whyStopFirst()));
     }
     return warnings;
-  }
-
-  /// Returns the task that takes over from this task on another node. It starts at once, unless
-  /// this task must stop first. Then it is only prepared, and the restart planner does the rest.
-  public static Task.Builder successor(
-      ClusterState state, TaskFactory tasks, Task task, String toNodeId, Instant now) {
-    var service = Objects.requireNonNull(state.service(task.getServiceId()));
-    var desired =
-        Replicas.traits(state, service, task).mustStopFirst()
-            ? TaskState.TASK_STATE_READY
-            : TaskState.TASK_STATE_RUNNING;
-    var successor = tasks.create(service, Slot.of(task), task.getSpecVersion(), desired, now);
-    return SlotData.passOn(service, task, TaskFactory.withRestartsOf(task, successor))
-        .setNodeId(toNodeId)
-        .setMovedFrom(task.getId())
-        .setFailedMoves(FailedMoves.before(state, service.getId(), toNodeId, now));
   }
 
   /// The nodes that are ready, active and not sick.

@@ -10,6 +10,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.service.successor.Successors;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.cluster.WatchedTime;
@@ -283,7 +284,7 @@ final class RearrangeProgress {
     if (node == null || !board.mayTake(node, task)) {
       return "the node that it was to go to cannot take it now";
     }
-    plan.create(MovableTasks.successor(state, tasks, task, move.getToNodeId(), now).build());
+    plan.create(new Successors(state, tasks, now).move(task, move.getToNodeId()).build());
     board.add(task, move.getToNodeId());
     underWay.add(task.getId());
     return null;

@@ -15,6 +15,8 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotData;
 import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.successor.Successors;
+import dev.skein.manager.service.successor.Successors.Reason;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeConditions;
@@ -63,6 +65,7 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
   private final class Round {
     private final ClusterState state;
     private final Instant now;
+    private final Successors successors;
     private final TrialPlacement board;
     private final SuccessorTrial trial;
     private final Plan.Builder plan = Plan.builder();
@@ -70,6 +73,7 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
     Round(ClusterState state, Instant now) {
       this.state = state;
       this.now = now;
+      this.successors = new Successors(state, tasks, now);
       this.board = new TrialPlacement(state);
       this.trial = new SuccessorTrial(state, board);
     }
@@ -96,7 +100,7 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
         replace(service, task);
       } else {
         board.add(task, target.get().getId());
-        plan.create(MovableTasks.successor(state, tasks, task, target.get().getId(), now).build());
+        plan.create(successors.move(task, target.get().getId()).build());
       }
     }
 
@@ -129,16 +133,7 @@ public record SickNodePlanner(TaskFactory tasks) implements Planner {
     private void replace(Service service, Task task) {
       plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       if (task.getMovedFrom().isEmpty()) {
-        // The task may be starting right now.
-        var desired =
-            Replicas.traits(state, service, task).mustStopFirst()
-                ? TaskState.TASK_STATE_READY
-                : task.getDesiredState();
-        var successor = tasks.successor(service, task, Slot.of(task), desired, now);
-        if (task.hasStartAfter()) {
-          successor.setStartAfter(task.getStartAfter());
-        }
-        plan.create(successor.build());
+        plan.create(successors.create(Reason.NODE_CANNOT_START, service, task).build());
       }
     }
 

@@ -12,7 +12,8 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SingleAttempts;
 import dev.skein.manager.service.state.Slot;
-import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.successor.Successors;
+import dev.skein.manager.service.successor.Successors.Reason;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.task.TaskStates;
@@ -124,6 +125,7 @@ public final class ReconcilePlanner implements Planner {
   private final class Round {
     private final ClusterState state;
     private final Instant now;
+    private final Successors successors;
     private final FairShare creations;
     private final FairShare ends;
     private final Plan.Builder plan = Plan.builder();
@@ -137,6 +139,7 @@ public final class ReconcilePlanner implements Planner {
     Round(ClusterState state, Instant now, int services) {
       this.state = state;
       this.now = now;
+      this.successors = new Successors(state, tasks, now);
       this.creations = new FairShare(CREATED_PER_ROUND, services);
       this.ends = new FairShare(GIVEN_UP_PER_ROUND, services);
       this.mayWaitInAll = WAITING_MAX - state.taskCountWithoutNode();
@@ -173,9 +176,7 @@ public final class ReconcilePlanner implements Planner {
                 : ServiceStates.hasCompleted(service, task);
         if (TaskStates.wantsToRun(task) && (!isFinished || ServiceStates.isSkipped(service))) {
           if (mayEnd > 0 && !isFinished && SingleAttempts.isUsed(service, task)) {
-            var slot = Slot.of(task);
-            plan.create(
-                tasks.successor(service, task, slot, TaskState.TASK_STATE_RUNNING, now).build());
+            plan.create(successors.create(Reason.INTERRUPTED, service, task).build());
           }
           shutDown(task);
         }
@@ -350,12 +351,7 @@ public final class ReconcilePlanner implements Planner {
       if (!slot.isOfGlobalService()) {
         mayWaitInAll--;
       }
-      // A slot that was given up and is wanted again waits until its earlier tasks have stopped.
-      var desired =
-          SlotHistory.of(state, slot).hasOneThatMayRun(state)
-              ? TaskState.TASK_STATE_READY
-              : TaskState.TASK_STATE_RUNNING;
-      plan.create(tasks.create(service, slot, specVersion, desired, now).build());
+      plan.create(successors.fill(service, slot, specVersion).build());
     }
 
     private void giveUp(Task task) {

@@ -8,14 +8,15 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.plan.schedule.RequirementsCache;
-import dev.skein.manager.service.state.DisruptionBudget;
-import dev.skein.manager.service.state.DisruptionBudgets;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SingleAttempts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.WorkloadGroups;
+import dev.skein.manager.service.successor.Successors;
+import dev.skein.manager.service.successor.Successors.Order;
+import dev.skein.manager.service.successor.Successors.Reason;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.vm.plan.VmDrainAction;
 import dev.skein.manager.vm.state.Migrations;
@@ -30,7 +31,6 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
-import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.state.ClusterState;
 import dev.skein.state.SpecRevisions;
 import java.time.Duration;
@@ -44,7 +44,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Moves tasks off nodes where they may not stay: drained nodes, and those that their constraints
-/// no longer allow. A service's [DisruptionBudget] limits how many of its tasks move at a time,
+/// no longer allow. A service's disruption budget limits how many of its tasks move at a time,
 /// start-first if its updates are; the others stay until those run elsewhere. After the drain's
 /// deadline, or when the node's host shuts down, all remaining tasks go at once.
 ///
@@ -142,12 +142,12 @@ public final class EvictPlanner implements Planner {
     private final Instant now;
     private final Plan.Builder plan = Plan.builder();
     private final Map<String, RequirementsCache> services = new HashMap<>();
-    private final DisruptionBudgets budgets;
+    private final Successors successors;
 
     Round(ClusterState state, Instant now) {
       this.state = state;
       this.now = now;
-      this.budgets = new DisruptionBudgets(state);
+      this.successors = new Successors(state, tasks, now);
     }
 
     void look(Slot slot, SlotHistory history) {
@@ -169,9 +169,9 @@ public final class EvictPlanner implements Planner {
           plan.wake(
               new DirtyKey.OfSlot(slot), now.isBefore(deadline) ? deadline : now.plus(LOOK_AGAIN));
         } else if (task.getId().equals(filling.getLast().getId())) {
-          evict(task, node, slot, history, service);
+          evict(task, node, slot, service);
         } else if (isNoLongerStartFirst(task, filling.getLast(), service)
-            && budget(service).takeDown(slot)) {
+            && successors.takeBudget(Reason.MOVE, service.service(), task)) {
           plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
         } else {
           evictPredecessor(task, slot, deadline);
@@ -195,10 +195,6 @@ public final class EvictPlanner implements Planner {
       return service == null || !ServiceStates.getsTasks(service)
           ? null
           : services.computeIfAbsent(serviceId, id -> new RequirementsCache(service));
-    }
-
-    private DisruptionBudget budget(RequirementsCache service) {
-      return budgets.of(service.service());
     }
 
     /// Returns when the service is no longer spared. For constraints, the time counts from the last
@@ -248,7 +244,7 @@ public final class EvictPlanner implements Planner {
     /// Whether a move off the node waits for room, and the order has become stop-first meanwhile.
     /// Updates have their own planner, and rearrangements are always start-first.
     private boolean isNoLongerStartFirst(Task task, Task successor, RequirementsCache service) {
-      return !isStartFirst(service)
+      return !Successors.evictsStartFirst(service.service())
           && successor.getNodeId().isEmpty()
           && successor.getSpecVersion() == task.getSpecVersion()
           && successor.getMovedFrom().isEmpty();
@@ -265,8 +261,7 @@ public final class EvictPlanner implements Planner {
       }
     }
 
-    private void evict(
-        Task task, Node node, Slot slot, SlotHistory history, RequirementsCache service) {
+    private void evict(Task task, Node node, Slot slot, RequirementsCache service) {
       var finishBy = mayFinishUntil(task, node, service);
       if (now.isBefore(finishBy)) {
         awaiting.add(slot);
@@ -285,40 +280,18 @@ public final class EvictPlanner implements Planner {
         return;
       }
       var deadline = deadline(node, service);
-      var spared = now.isBefore(deadline) && !JobRuns.isJob(service.service());
-      var available = DisruptionBudget.isAvailable(task, state);
-      // A task that has returned from a lost node serves meanwhile, and a slot has at most two.
-      var startFirst =
-          spared && available && isStartFirst(service) && history.filling().size() == 1;
-      if (spared && available && !budget(service).move(slot, startFirst)) {
+      var overdue =
+          node.getStatus().getShuttingDown() ? Reason.NODE_SHUTDOWN : Reason.EVICTION_OVERDUE;
+      var reason = now.isBefore(deadline) ? Reason.EVICTED : overdue;
+      if (!successors.takeBudget(reason, service.service(), task)) {
         hold(slot);
         plan.wake(new DirtyKey.OfSlot(slot), deadline);
         return;
       }
-      if (startFirst) {
-        plan.create(
-            tasks
-                .successor(service.service(), task, slot, TaskState.TASK_STATE_RUNNING, now)
-                .build());
+      plan.create(successors.replace(reason, service.service(), task, plan).build());
+      if (successors.order(reason, service.service(), task) == Order.START_FIRST) {
         plan.wake(new DirtyKey.OfSlot(slot), deadline);
-        return;
       }
-      plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
-      // Replicas that may overlap don't wait for a task that a shutdown stops.
-      var overlaps =
-          node.getStatus().getShuttingDown()
-              && isStartFirst(service)
-              && !JobRuns.isJob(service.service());
-      var desired =
-          !overlaps && history.hasOneThatMayRun(state)
-              ? TaskState.TASK_STATE_READY
-              : TaskState.TASK_STATE_RUNNING;
-      plan.create(tasks.successor(service.service(), task, slot, desired, now).build());
-    }
-
-    private boolean isStartFirst(RequirementsCache service) {
-      return Defaults.updateOrder(service.service().getSpec().getUpdateConfig())
-          == UpdateOrder.UPDATE_ORDER_START_FIRST;
     }
   }
 }

@@ -10,16 +10,15 @@ import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.route.state.RouteReadiness;
-import dev.skein.manager.service.state.DisruptionBudgets;
-import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SingleAttempts;
 import dev.skein.manager.service.state.Slot;
-import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.service.successor.Successors;
+import dev.skein.manager.service.successor.Successors.Reason;
 import dev.skein.manager.singleton.state.LeaseHolders;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.cluster.WatchedTime;
@@ -106,14 +105,14 @@ public final class RestartPlanner implements Planner {
     private final Instant now;
     private final Plan.Builder plan = Plan.builder();
     private final Map<String, RequirementsCache> services = new HashMap<>();
-    private final DisruptionBudgets budgets;
+    private final Successors successors;
     private final Set<Slot> jobPlaces = new HashSet<>();
 
     Round(ClusterState state, SlotHistories histories, Instant now) {
       this.state = state;
       this.histories = histories;
       this.now = now;
-      this.budgets = new DisruptionBudgets(state);
+      this.successors = new Successors(state, tasks, now);
     }
 
     /// Examines all iterations of a job in the slot's place: a task that stopped in one iteration
@@ -206,7 +205,7 @@ public final class RestartPlanner implements Planner {
     }
 
     private void stopForMove(Task task, RequirementsCache service) {
-      if (budgets.of(service.service()).takeDown(Slot.of(task))) {
+      if (successors.takeBudget(Reason.MOVE, service.service(), task)) {
         plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
       } else {
         waiting.add(Slot.of(task));
@@ -217,9 +216,9 @@ public final class RestartPlanner implements Planner {
       var status = task.getStatus().getState();
       // An ended task is over even if its node is lost: a job's completed task must not run again.
       if (TaskStates.isTerminal(status) && status != TaskState.TASK_STATE_ORPHANED) {
-        replaceEnded(task, slot, history, service);
+        replaceEnded(task, slot, service);
       } else if (status == TaskState.TASK_STATE_ORPHANED || SlotHistory.isLost(task, state)) {
-        replaceLost(task, slot, history, service);
+        replaceLost(task, slot, service);
       } else if (task.getDesiredState() == TaskState.TASK_STATE_READY) {
         start(task, slot, history, service);
       }
@@ -227,7 +226,7 @@ public final class RestartPlanner implements Planner {
 
     /// Replaces tasks of a lost node without delay. A global service keeps its task for the node's
     /// return, until the node is removed or the task is orphaned.
-    private void replaceLost(Task task, Slot slot, SlotHistory history, RequirementsCache service) {
+    private void replaceLost(Task task, Slot slot, RequirementsCache service) {
       if (SingleAttempts.isUsed(service.service(), task)) {
         awaitResult(task, slot, service);
         return;
@@ -239,11 +238,7 @@ public final class RestartPlanner implements Planner {
         }
         return;
       }
-      var desired =
-          history.hasOneStoppingBeside(task, state)
-              ? TaskState.TASK_STATE_READY
-              : TaskState.TASK_STATE_RUNNING;
-      var successor = tasks.successor(service.service(), task, slot, desired, now).build();
+      var successor = successors.create(Reason.LOST, service.service(), task).build();
       LostTaskPlanner.giveUp(task, successor, plan);
       plan.create(successor);
     }
@@ -254,16 +249,11 @@ public final class RestartPlanner implements Planner {
       if (now.isBefore(due)) {
         plan.wake(new DirtyKey.OfSlot(slot), due);
       } else {
-        plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
-        plan.create(
-            tasks
-                .successor(service.service(), task, slot, TaskState.TASK_STATE_RUNNING, now)
-                .build());
+        plan.create(successors.replace(Reason.LOST, service.service(), task, plan).build());
       }
     }
 
-    private void replaceEnded(
-        Task task, Slot slot, SlotHistory history, RequirementsCache service) {
+    private void replaceEnded(Task task, Slot slot, RequirementsCache service) {
       var policy = service.restartPolicyOf(task);
       switch (RestartDecision.of(task, policy)) {
         case RestartDecision.Stay() -> {}
@@ -273,12 +263,9 @@ public final class RestartPlanner implements Planner {
           if (waits(task, slot, service)) {
             return;
           }
-          plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
-          var mayStart = delay.isZero() && !history.hasOneStoppingBeside(task, state);
-          var desired = mayStart ? TaskState.TASK_STATE_RUNNING : TaskState.TASK_STATE_READY;
           var replacement =
-              tasks
-                  .successor(service.service(), task, slot, desired, now)
+              successors
+                  .replace(Reason.ENDED, service.service(), task, plan)
                   .setRestarts(restarts)
                   .setRestartStreak(streak);
           if (task.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN
@@ -286,19 +273,13 @@ public final class RestartPlanner implements Planner {
             replacement.setRestartWindowStart(RestartDecision.windowStart(task, policy));
           }
           if (!delay.isZero()) {
-            replacement.setStartAfter(Times.timestamp(now.plus(delay)));
+            replacement
+                .setDesiredState(TaskState.TASK_STATE_READY)
+                .setStartAfter(Times.timestamp(now.plus(delay)));
           }
-          plan.create(afterEnd(task, replacement).build());
+          plan.create(replacement.build());
         }
       }
-    }
-
-    /// A restarted replica keeps its capacity, and remembers where it has failed.
-    private Task.Builder afterEnd(Task ended, Task.Builder replacement) {
-      if (ended.getSlot() > 0 && ended.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN) {
-        replacement.clearFailures().addAllFailures(SlotFailures.after(ended, now));
-      }
-      return HeldCapacity.hold(replacement, ended.getNodeId());
     }
 
     /// Starts a waiting task when its delay is over and its predecessors have stopped.

@@ -11,6 +11,8 @@ import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.successor.Successors;
+import dev.skein.manager.service.successor.Successors.Reason;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.service.Defaults;
@@ -52,13 +54,13 @@ public final class SharedNamespacePlanner implements Planner {
       }
     }
     var plan = Plan.builder();
+    var successors = new Successors(state, tasks, now);
     for (var id : leaving) {
       var task = Objects.requireNonNull(state.task(id));
       var service = Objects.requireNonNull(state.service(task.getServiceId()));
-      var slot = Slot.of(task);
       plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
-      if (SlotHistory.of(state, slot).filling().size() == 1) {
-        var successor = tasks.successor(service, task, slot, TaskState.TASK_STATE_READY, now);
+      if (SlotHistory.of(state, Slot.of(task)).filling().size() == 1) {
+        var successor = successors.create(Reason.SHARED_NAMESPACE, service, task);
         plan.create(HeldCapacity.hold(successor, nextNodeOfOwner(state, task)).build());
       }
     }

@@ -1,12 +1,14 @@
 package dev.skein.manager.service.update;
 
 import dev.skein.common.time.Times;
-import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.service.state.WorkloadGroups;
+import dev.skein.manager.service.successor.Successors;
+import dev.skein.manager.service.successor.Successors.Reason;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import dev.skein.state.SpecRevisions;
 import java.time.Instant;
@@ -21,8 +23,9 @@ final class MemberTurns {
   ///
   /// @return what the update waits for, or null if it may replace the slot now
   static @Nullable String take(
-      ClusterState state, Service service, Slot slot, DisruptionBudget budget, Rollout rollout) {
-    if (!budget.serves(slot)) {
+      ClusterState state, Service service, Task task, Successors successors) {
+    var budget = successors.budget(service);
+    if (!budget.serves(Slot.of(task))) {
       return null;
     }
     for (var other : WorkloadGroups.members(state, service)) {
@@ -33,7 +36,7 @@ final class MemberTurns {
                 UpdateStates.isPaused(other) ? "is paused" : "has not finished");
       }
     }
-    if (budget.move(slot, rollout.isStartFirst())) {
+    if (successors.takeBudget(Reason.UPDATE, service, task)) {
       return null;
     }
     var disrupted = budget.disrupted();

@@ -1,7 +1,6 @@
 package dev.skein.manager.service.update;
 
 import dev.skein.manager.plan.Plan;
-import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.SuccessorTrial;
 import dev.skein.manager.route.state.RouteReadiness;
@@ -9,21 +8,19 @@ import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.Slot;
-import dev.skein.manager.service.state.SlotData;
-import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.service.state.WorkloadGroups;
+import dev.skein.manager.service.successor.Successors;
+import dev.skein.manager.service.successor.Successors.Order;
+import dev.skein.manager.service.successor.Successors.Reason;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.FailureAction;
-import dev.skein.proto.v1.NodeFailures;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -38,14 +35,12 @@ final class SlotReplacer {
   private final RequirementsCache revisions;
   private final Rollout rollout;
   private final SuccessorTrial trial;
-  private final DisruptionBudget budget;
-  private final TaskFactory tasks;
+  private final Successors successors;
   private final Plan.Builder plan;
   private final Instant now;
   private final boolean isRestored;
   private boolean lacksPlaces;
   private SuccessorTrial.@Nullable Successor stuck;
-  private @Nullable List<NodeFailures> faultsOfNodes;
 
   /// What keeps an update with no replacement under way from continuing.
   ///
@@ -68,8 +63,7 @@ final class SlotReplacer {
       Service service,
       Rollout rollout,
       SuccessorTrial trial,
-      DisruptionBudget budget,
-      TaskFactory tasks,
+      Successors successors,
       Plan.Builder plan,
       Instant now) {
     this.state = state;
@@ -77,8 +71,7 @@ final class SlotReplacer {
     this.revisions = new RequirementsCache(service);
     this.rollout = rollout;
     this.trial = trial;
-    this.budget = budget;
-    this.tasks = tasks;
+    this.successors = successors;
     this.plan = plan;
     this.now = now;
     this.isRestored = UpdateStates.isRestored(state, service);
@@ -118,7 +111,7 @@ final class SlotReplacer {
       if (found instanceof SuccessorTrial.NoPlace(var reason) && !isPendingAnyway(history)) {
         // An exchange of places would stop members of a cluster out of turn.
         if (obstacles.placeless() == 0
-            && budget.left() > 0
+            && successors.budget(service).left() > 0
             && ServicePorts.isAllocated(service)
             && !WorkloadGroups.isClustered(service)) {
           stuck = successor(history, service.getSpecVersion());
@@ -137,7 +130,7 @@ final class SlotReplacer {
           }
           continue;
         }
-        var awaited = takeTurn(Slot.of(last));
+        var awaited = takeTurn(last);
         if (awaited != null) {
           var reason = obstacles.reason().isEmpty() ? awaited : obstacles.reason();
           obstacles = new Obstacles(obstacles.placeless(), reason, true, false);
@@ -229,11 +222,11 @@ final class SlotReplacer {
 
   /// Takes the slot's share of the budget and returns null, or returns what a clustered workload
   /// waits for, or "" if another service's budget is used up.
-  private @Nullable String takeTurn(Slot slot) {
+  private @Nullable String takeTurn(Task task) {
     if (WorkloadGroups.isClustered(service)) {
-      return MemberTurns.take(state, service, slot, budget, rollout);
+      return MemberTurns.take(state, service, task, successors);
     }
-    return rollout.isStartFirst() || budget.takeDown(slot) ? null : "";
+    return successors.takeBudget(Reason.UPDATE, service, task) ? null : "";
   }
 
   /// After [#replaceNext] has returned obstacles: the first successor that lacks only a place.
@@ -258,7 +251,7 @@ final class SlotReplacer {
     var filling = history.filling();
     var last = filling.getLast();
     var node = state.node(last.getNodeId());
-    return kept(history).isEmpty()
+    return successors.order(Reason.UPDATE, service, last) != Order.START_FIRST
         && filling.stream().anyMatch(TaskStates::isLive)
         && !Slot.of(last).isNowhere()
         && (node == null || !revisions.isExcluded(last, node));
@@ -287,32 +280,7 @@ final class SlotReplacer {
         .formatted(Slot.of(task).name(state, service), reason);
   }
 
-  /// With start-first, the old task runs until the new task does.
-  private List<Task> kept(SlotHistory history) {
-    return rollout.isStartFirst()
-        ? history.filling().stream().filter(TaskStates::isRunning).limit(1).toList()
-        : List.of();
-  }
-
-  /// Stops the slot's tasks that need not wait for their successor, and returns the successor.
   private Task.Builder replace(SlotHistory history) {
-    var filling = history.filling();
-    var kept = kept(history);
-    for (var task : filling) {
-      if (!kept.contains(task)) {
-        plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
-      }
-    }
-    // Unless the old task keeps running, the new task waits until the old task has stopped.
-    var desired =
-        kept.isEmpty() && history.hasOneThatMayRun(state)
-            ? TaskState.TASK_STATE_READY
-            : TaskState.TASK_STATE_RUNNING;
-    var last = filling.getLast();
-    if (faultsOfNodes == null) {
-      faultsOfNodes = SlotFailures.faultsOfNodes(state.tasksOfService(service.getId()), now);
-    }
-    var successor = tasks.create(service, Slot.of(last), service.getSpecVersion(), desired, now);
-    return SlotData.passOn(service, last, successor.addAllFailures(faultsOfNodes));
+    return successors.replace(Reason.UPDATE, service, history.filling().getLast(), plan);
   }
 }

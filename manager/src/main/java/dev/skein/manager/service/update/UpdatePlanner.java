@@ -15,12 +15,12 @@ import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.service.protection.ClosedRoutes;
 import dev.skein.manager.service.protection.Protections;
 import dev.skein.manager.service.state.DisruptionBudget;
-import dev.skein.manager.service.state.DisruptionBudgets;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.service.state.WorkloadGroups;
+import dev.skein.manager.service.successor.Successors;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.route.Routes;
@@ -142,7 +142,7 @@ public final class UpdatePlanner implements Planner {
     private final Instant now;
     private final Plan.Builder plan = Plan.builder();
     private final SuccessorTrial trial;
-    private final DisruptionBudgets budgets;
+    private final Successors successors;
     // The updates that can't continue for lack of a place, by the ids of their services.
     private final Map<String, SlotReplacer> stuck = new TreeMap<>();
 
@@ -150,7 +150,7 @@ public final class UpdatePlanner implements Planner {
       this.state = state;
       this.now = now;
       this.trial = new SuccessorTrial(state);
-      this.budgets = new DisruptionBudgets(state);
+      this.successors = new Successors(state, tasks, now);
     }
 
     void roll(Service service) {
@@ -386,8 +386,7 @@ public final class UpdatePlanner implements Planner {
 
     private SlotReplacer.Obstacles replaceNext(
         Service service, RolloutProgress slots, Rollout rollout, List<Task> failed, Instant since) {
-      var replacer =
-          new SlotReplacer(state, service, rollout, trial, budgets.of(service), tasks, plan, now);
+      var replacer = new SlotReplacer(state, service, rollout, trial, successors, plan, now);
       var obstacles = replacer.replaceNext(slots, slots.mayRisk(rollout, failed, since));
       if (WorkloadGroups.isGrouped(service)) {
         queued.add(service.getId());

@@ -16,11 +16,12 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.HeldCapacity;
-import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SingleAttempts;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.successor.Successors;
+import dev.skein.manager.service.successor.Successors.Reason;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
@@ -306,12 +307,12 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
       for (var tasks : byService.values()) {
         var service = Objects.requireNonNull(state.service(tasks.getFirst().getServiceId()));
         var isLimited = DisruptionBudget.isLimited(service);
-        var budget = DisruptionBudget.of(state, service);
+        var successors = new Successors(state, factory, now);
         // Without a limit, only a job that no user has asked for waits its turn, as in a drain.
-        if (JobRuns.isJob(service)
-            || budget.unavailable() == 0
+        if (successors.budget(service).unavailable() == 0
             || (!isLimited && job.getOrigin().isEmpty())
-            || tasks.stream().allMatch(task -> budget.move(Slot.of(task), false))) {
+            || tasks.stream()
+                .allMatch(task -> successors.takeBudget(Reason.VOLUME_JOB, service, task))) {
           continue;
         }
         var message = ReleasedSentences.AWAITS_REPLICAS + service.getSpec().getName();
@@ -388,7 +389,8 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
         var service = revisions(last);
         if (isEmptied && ServiceStates.getsTasks(service.service())) {
           var successor =
-              factory.successor(service.service(), last, slot, TaskState.TASK_STATE_READY, now);
+              new Successors(state, factory, now)
+                  .create(Reason.VOLUME_JOB, service.service(), last);
           var nodeId = VolumeJobRules.changesNode(job) ? job.getTargetNodeId() : last.getNodeId();
           plan.create(HeldCapacity.hold(successor, nodeId).build());
         }

@@ -8,6 +8,7 @@ import dev.skein.manager.plan.TaskFactory;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.service.successor.Successors;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.plan.MoveTargets;
@@ -88,6 +89,6 @@ record MigrationAdmission(
           "node %s can't take %s: %s", NodeNames.of(target), name, refusal);
     }
     return ChangeSets.create(
-        MovableTasks.successor(state, tasks, task, target.getId(), now).setId(id).build());
+        new Successors(state, tasks, now).move(task, target.getId()).setId(id).build());
   }
 }

@@ -24,6 +24,7 @@ public final class ClusterState {
           TaskIndex.empty(TaskIndex.BY_SLOT),
           TaskIndex.empty(TaskIndex.BY_SERVICE),
           PersistentMap.empty(),
+          PersistentMap.empty(),
           Receipts.NONE);
 
   private final long index;
@@ -33,6 +34,7 @@ public final class ClusterState {
   private final TaskIndex<Task> serviceTasks;
   private final TaskIndex<TaskIndex.Ref> nodeTasks;
   private final PersistentMap<String> claims;
+  private final PersistentMap<String> nodeData;
   private final Receipts receipts;
 
   ClusterState(
@@ -42,6 +44,7 @@ public final class ClusterState {
       TaskIndex<Task> serviceTasks,
       TaskIndex<TaskIndex.Ref> nodeTasks,
       PersistentMap<String> claims,
+      PersistentMap<String> nodeData,
       Receipts receipts) {
     this.receipts = receipts;
     this.index = index;
@@ -50,6 +53,7 @@ public final class ClusterState {
     this.serviceTasks = serviceTasks;
     this.nodeTasks = nodeTasks;
     this.claims = claims;
+    this.nodeData = nodeData;
   }
 
   public static ClusterState empty() {
@@ -112,6 +116,27 @@ public final class ClusterState {
   /// The nodes that have a manager's status.
   public List<Node> managers() {
     return nodes().values().stream().filter(Node::hasManagerStatus).toList();
+  }
+
+  /// The nodes that have volume claims of a service name, by id.
+  public List<Node> nodesWithClaimsOf(String service) {
+    return indexedNodes(NodeDataIndex.claimPrefix(service));
+  }
+
+  /// The nodes that list anonymous volumes of a service name, with or without data, by id.
+  public List<Node> nodesWithAnonymousVolumesOf(String service) {
+    return indexedNodes(NodeDataIndex.anonymousVolumePrefix(service));
+  }
+
+  private List<Node> indexedNodes(String prefix) {
+    if (nodeData.isEmpty()) {
+      return List.of();
+    }
+    var found = new ArrayList<Node>();
+    for (var id : nodeData.valuesWithPrefix(prefix)) {
+      found.add(Objects.requireNonNull(node(id)));
+    }
+    return found;
   }
 
   /// All services, including those being removed.
@@ -191,6 +216,10 @@ public final class ClusterState {
 
   ObjectTable<?>[] tables() {
     return tables;
+  }
+
+  PersistentMap<String> nodeData() {
+    return nodeData;
   }
 
   TaskIndex<Task> serviceTasks() {

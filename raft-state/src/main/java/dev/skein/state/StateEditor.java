@@ -4,6 +4,7 @@ import com.google.protobuf.Message;
 import com.google.protobuf.Timestamp;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.RemoveChange;
 import dev.skein.proto.v1.Task;
@@ -28,6 +29,7 @@ final class StateEditor {
   private final TaskIndex.Editor<Task> serviceTasks;
   private final TaskIndex.Editor<TaskIndex.Ref> nodeTasks;
   private final PersistentMap.Editor<String> claims;
+  private final PersistentMap.Editor<String> nodeData;
   private final List<ObjectChange<?>> changes = new ArrayList<>();
   private Receipts receipts;
 
@@ -44,6 +46,7 @@ final class StateEditor {
     this.serviceTasks = base.serviceTasks().edit();
     this.nodeTasks = base.nodeTasks().edit();
     this.claims = base.claims().edit();
+    this.nodeData = base.nodeData().edit();
     this.receipts = base.receipts();
   }
 
@@ -59,6 +62,7 @@ final class StateEditor {
         serviceTasks.toIndex(),
         nodeTasks.toIndex(),
         claims.toMap(),
+        nodeData.toMap(),
         receipts);
   }
 
@@ -268,6 +272,8 @@ final class StateEditor {
     }
     if (change.of(Kinds.TASK) instanceof ObjectChange<Task>(_, var before, var after)) {
       index(before, after);
+    } else if (change.of(Kinds.NODE) instanceof ObjectChange<Node>(_, var before, var after)) {
+      NodeDataIndex.update(nodeData, change.id(), before, after);
     }
   }
 

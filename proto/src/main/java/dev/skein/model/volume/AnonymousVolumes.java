@@ -6,6 +6,7 @@ import dev.skein.proto.v1.MountType;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /// Names the anonymous volumes that a replica hands on from task to task. The name follows from the
 /// service, the slot and the target, for example `shop_db.1.anonymous-6f1c2a9e03b7`.
@@ -16,7 +17,22 @@ public final class AnonymousVolumes {
   private static final Pattern NAME =
       Pattern.compile(".+" + Pattern.quote(INFIX) + "[0-9a-f]{" + HASH_DIGITS + "}");
 
+  private static final Pattern NAME_PARTS =
+      Pattern.compile(
+          "(.+)\\.([0-9]{1,9})" + Pattern.quote(INFIX) + "[0-9a-f]{" + HASH_DIGITS + "}");
+
   private AnonymousVolumes() {}
+
+  /// The replica that an anonymous volume belongs to.
+  public record Owner(String service, int slot) {}
+
+  /// Returns the replica in a volume's name, or null if this is no name of an anonymous volume.
+  public static @Nullable Owner parse(String name) {
+    var parts = name.contains(INFIX) ? NAME_PARTS.matcher(name) : null;
+    return parts != null && parts.matches()
+        ? new Owner(parts.group(1), Integer.parseInt(parts.group(2)))
+        : null;
+  }
 
   /// Whether the mount has an anonymous volume whose files are on the node.
   public static boolean isAnonymous(MountSpec mount) {
@@ -38,9 +54,8 @@ public final class AnonymousVolumes {
 
   /// Whether this is the name of a volume of any of the service's replicas.
   public static boolean isOf(String name, String service) {
-    return name.startsWith(service)
-        && isName(name)
-        && name.matches(Pattern.quote(service) + "\\.[0-9]+" + Pattern.quote(INFIX) + ".*");
+    var owner = name.startsWith(service) ? parse(name) : null;
+    return owner != null && owner.service().equals(service);
   }
 
   /// Whether this is the name of one of the replica's volumes.

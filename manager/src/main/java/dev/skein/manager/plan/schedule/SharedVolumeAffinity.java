@@ -83,8 +83,7 @@ public final class SharedVolumeAffinity {
   /// The services that have to run on one node with this service.
   List<SharedVolumes.Use> sharers(Service service) {
     var stack = Stacks.owner(Kinds.SERVICE, service);
-    // Stacks that only Docker's client has deployed may rely on a volume for each node.
-    return state.byName(Kinds.STACK, stack) == null
+    return stack.isEmpty()
         ? List.of()
         : stacks
             .computeIfAbsent(stack, _ -> volumes(stack, deploying(stack)))

@@ -65,7 +65,7 @@ final class ExaminedService {
     this.partners =
         shared.group(name).stream()
             .map(SharedVolumes.Use::service)
-            .filter(other -> Stacks.isInProject(state, service) && !other.getName().equals(name))
+            .filter(other -> !other.getName().equals(name))
             .toList();
   }
 

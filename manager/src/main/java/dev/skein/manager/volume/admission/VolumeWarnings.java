@@ -2,7 +2,6 @@ package dev.skein.manager.volume.admission;
 
 import dev.skein.manager.access.owner.OwnerWarnings;
 import dev.skein.manager.mutation.AdmissionResult;
-import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.service.Defaults;
@@ -144,12 +143,7 @@ public final class VolumeWarnings {
     }
     for (var service : changed) {
       var name = service.getSpec().getName();
-      if ((hasVolumes(service)
-              || hasVolumes(state.serviceByName(name))
-              || Stacks.isInProject(state, service))
-          && VolumeClaimHolders.of(state).stream()
-              .flatMap(holder -> holder.getVolumeClaimsList().stream())
-              .anyMatch(claim -> claim.getService().equals(name))) {
+      if (!VolumeClaimHolders.of(state, name).isEmpty()) {
         names.add(name);
       }
     }
@@ -158,10 +152,5 @@ public final class VolumeWarnings {
 
   private static Map<Integer, VolumeLocator.Home> homes(ClusterState state, Service service) {
     return VolumeLocator.of(state, service, service.getSpec().getTaskTemplate());
-  }
-
-  private static boolean hasVolumes(@Nullable Service service) {
-    return service != null
-        && !VolumeLocator.volumesOf(service.getSpec().getTaskTemplate()).isEmpty();
   }
 }

@@ -33,6 +33,17 @@ public final class VolumeClaimHolders {
     return holders;
   }
 
+  /// The members that have claims of a service name, and then such removed nodes.
+  public static List<Node> of(ClusterState state, String service) {
+    var holders = new ArrayList<>(state.nodesWithClaimsOf(service));
+    for (var node : state.clusterOrEmpty().getRemovedNodesList()) {
+      if (node.getVolumeClaimsList().stream().anyMatch(it -> it.getService().equals(service))) {
+        holders.add(node);
+      }
+    }
+    return holders;
+  }
+
   /// The member or removed node with this id; null if there is none.
   public static @Nullable Node find(ClusterState state, String id) {
     var node = state.node(id);

@@ -1,7 +1,6 @@
 package dev.skein.manager.volume.state;
 
 import dev.skein.manager.service.state.TemplateExpander;
-import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.Mounts;
@@ -98,8 +97,7 @@ public record VolumeGroup(
       return List.of();
     }
     // A move takes the claims to another node before it ends.
-    var holders =
-        Stacks.isInProject(state, service) ? VolumeClaimHolders.of(state) : List.<Node>of();
+    var holders = VolumeClaimHolders.of(state, service.getSpec().getName());
     return sources(service, task, holders).stream()
         .map(source -> name(state, nodeId, service, source, task.getSlot()))
         .toList();

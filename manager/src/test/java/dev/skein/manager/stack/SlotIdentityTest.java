@@ -16,6 +16,7 @@ import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.StopStartRequest;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.Workload;
 import dev.skein.state.ChangeSets;
@@ -128,6 +129,28 @@ final class SlotIdentityTest extends StackWorld {
       assertThat(address(next)).isEqualTo(address(old));
       assertThat(hostname(next)).isEqualTo(Networks.shortId(old.getId()));
     }
+  }
+
+  @Test
+  void theHostNameAndAddressSurviveARevisionWithoutTheVolume() throws Rejection {
+    deployed();
+    var old = task("db");
+    var withVolume = service("db").getSpec();
+    var id = service("db").getId();
+    world.update(
+        id,
+        spec -> {
+          spec.getTaskTemplateBuilder().getContainerSpecBuilder().clearMounts();
+          spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
+          return spec;
+        });
+    world.passWorking(ofSeconds(30));
+    assertThat(address(task("db"))).isNotEqualTo(address(old));
+
+    world.update(id, _ -> withVolume.toBuilder()).passWorking(ofSeconds(30));
+
+    assertReplaced(old);
+    assertThat(hostname(task("db"))).isEqualTo(Networks.shortId(old.getId()));
   }
 
   @Test

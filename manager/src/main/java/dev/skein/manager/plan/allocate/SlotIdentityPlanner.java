@@ -29,7 +29,8 @@ import java.util.Set;
 import java.util.TreeMap;
 
 /// Records the addresses and the host name of each stateful replica in its service, where they
-/// outlive the task history, and passes the addresses on to the slot's next task.
+/// outlive the task history, and passes the addresses on to the slot's next task. The records also
+/// outlive a spec without state, because a rollback can restore the state.
 ///
 /// A successor is prepared while its predecessor still has the addresses, so it first gets others.
 /// It trades them once the predecessor has ended or is fenced. This planner runs before those that
@@ -44,11 +45,14 @@ public final class SlotIdentityPlanner implements Planner {
     var allocator = new AddressAllocator(state, new HashMap<>());
     for (var id : toLookAt(state, dirty)) {
       var service = state.service(id);
-      if (service == null || service.getPendingDelete()) {
+      // A process is connected when it is prepared, so it can't trade its addresses.
+      if (service == null
+          || service.getPendingDelete()
+          || !RuntimeKind.of(service.getSpec().getTaskTemplate()).hasImage()) {
         continue;
       }
       var identities =
-          hasIdentity(state, service) ? current(state, service) : List.<SlotIdentity>of();
+          hasIdentity(state, service) ? current(state, service) : service.getIdentitiesList();
       if (!identities.equals(service.getIdentitiesList())) {
         service = service.toBuilder().clearIdentities().addAllIdentities(identities).build();
         plan.update(service);
@@ -72,13 +76,17 @@ public final class SlotIdentityPlanner implements Planner {
     return ids;
   }
 
-  /// A process is connected when it is prepared, so it can't trade its addresses.
   private static boolean hasIdentity(ClusterState state, Service service) {
-    return RuntimeKind.of(service.getSpec().getTaskTemplate()).hasImage()
-        && (ReplicaTraits.of(service.getSpec()).hasIdentity()
-            // Only the claims show the volumes that an image declares.
-            || (VolumeLocator.handsOn(state, service)
-                && Replicas.traits(state, service).hasIdentity()));
+    return ReplicaTraits.of(service.getSpec()).hasIdentity()
+        // Only the claims show the volumes that an image declares.
+        || (VolumeLocator.handsOn(state, service) && Replicas.traits(state, service).hasIdentity());
+  }
+
+  /// Whether the task runs an earlier revision without state, whose addresses nobody depends on.
+  private static boolean isOfStatelessRevision(Service service, Task task) {
+    var revision = SpecRevisions.template(service, task.getSpecVersion());
+    return !SpecRevisions.isCurrent(service, task)
+        && !ReplicaTraits.of(service.getSpec(), revision, ReplicaTraits.Observed.NOTHING).hasIdentity();
   }
 
   private static List<SlotIdentity> current(ClusterState state, Service service) {
@@ -92,7 +100,8 @@ public final class SlotIdentityPlanner implements Planner {
     for (var task : state.tasksOfService(service.getId())) {
       if (TaskStates.wantsToRun(task)
           && (task.hasRunningSince() || task.getStatus().hasContainerStatus())
-          && state.node(task.getNodeId()) != null) {
+          && state.node(task.getNodeId()) != null
+          && !(identities.containsKey(Slot.of(task)) && isOfStatelessRevision(service, task))) {
         started.computeIfAbsent(Slot.of(task), _ -> new ArrayList<>(1)).add(task);
       }
     }

@@ -5,8 +5,8 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.manager.upgrade.admission.StrandedReplicas;
 import dev.skein.manager.volume.plan.VolumeWorld;
@@ -16,16 +16,20 @@ import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.PlacementStrategy;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.Workload;
 import dev.skein.state.ChangeSets;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Three services form the cluster `etcd`, on the nodes `a`, `b` and `c`.
 final class ClusteredWorkloadTest extends StackWorld {
@@ -50,11 +54,25 @@ final class ClusteredWorkloadTest extends StackWorld {
       var disrupted =
           ids.stream()
               .map(id -> state.tasksOfService(id).stream().filter(TaskStates::wantsToRun).toList())
-              .filter(
-                  its -> its.size() != 1 || !DisruptionBudget.isAvailable(its.getFirst(), state));
+              .filter(its -> its.size() != 1 || !passesChecks(its.getFirst()));
       most.accumulateAndGet(disrupted.count(), Math::max);
     });
     return most;
+  }
+
+  private static boolean passesChecks(Task task) {
+    return task.getStatus().getState() == TaskState.TASK_STATE_RUNNING
+        && task.getStatus().getHealth().getFailingStreak() == 0;
+  }
+
+  private void reportFailedChecks(Task task, int count) {
+    var status = task.getStatus().toBuilder();
+    status.getHealthBuilder().setFailingStreak(count);
+    world.change(ChangeSets.status(task, status.build()));
+  }
+
+  private List<String> membersAt(long specVersion) {
+    return MEMBERS.stream().filter(name -> task(name).getSpecVersion() == specVersion).toList();
   }
 
   private void updateAll() {
@@ -131,6 +149,116 @@ final class ClusteredWorkloadTest extends StackWorld {
         .allMatch(status -> status.getState() == UpdateState.UPDATE_STATE_PAUSED)
         .filteredOn(status -> status.getMessage().endsWith("of the same cluster, is paused"))
         .hasSize(2);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aMemberThatRestartsWhileItWaitsForItsTurnKeepsItsRevision(boolean hasFirstFailed)
+      throws Rejection {
+    deployed();
+    updateAll();
+    world.work();
+    var first = membersAt(2).getFirst();
+    if (hasFirstFailed) {
+      world.fail(task(first));
+    }
+    world.pass(ofSeconds(1));
+
+    world.fail(task(membersAt(1).getFirst())).pass(ofSeconds(1));
+
+    assertThat(membersAt(2)).containsExactly(first);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aManualRollbackOfTheFirstMemberEndsTheWaitingUpdates(boolean hasFirstFailed)
+      throws Rejection {
+    deployed();
+    updateAll();
+    world.work();
+    var first = membersAt(2).getFirst();
+    if (hasFirstFailed) {
+      world.fail(task(first));
+    }
+    world.pass(ofSeconds(1));
+
+    var request = UpdateServiceRequest.newBuilder().setRef(first).setRollback(true);
+    admit(
+        new Mutation.UpdateService(
+            request.setVersion(service(first).getVersion()).build(), Set.of(), world.now()));
+    world.passWorking(ofMinutes(2));
+
+    assertThat(membersAt(1)).hasSize(2);
+    assertThat(membersAt(3)).containsExactly(first);
+  }
+
+  @Test
+  void aFixOfTheFailedMemberDoesNotReleaseTheFailedRevisionToTheOthers() throws Rejection {
+    deployed();
+    updateAll();
+    world.work();
+    var first = membersAt(2).getFirst();
+    world.fail(task(first)).pass(ofSeconds(1));
+
+    world.newArgs(service(first).getId(), "fixed").passWorking(ofMinutes(2));
+
+    assertThat(membersAt(1)).hasSize(2);
+  }
+
+  @Test
+  void noMemberStopsWhileAnotherFailsItsHealthCheck() throws Rejection {
+    deployed();
+    var most = watchDisruptions();
+    var drained = task("etcd2");
+    reportFailedChecks(task("etcd3"), 4);
+
+    world.newArgs(service("etcd1").getId(), "new").drain(drained.getNodeId());
+    world.passWorking(ofSeconds(30));
+    assertThat(service("etcd1").getUpdateStatus().getWaiting()).startsWith("etcd3.1");
+    assertThat(task("etcd2").getId()).isEqualTo(drained.getId());
+
+    reportFailedChecks(task("etcd3"), 0);
+    world.passWorking(ofSeconds(30));
+    assertThat(membersAt(2)).containsExactly("etcd1");
+    assertThat(task("etcd2").getNodeId()).isNotEqualTo(drained.getNodeId());
+    assertThat(most).hasValue(1);
+  }
+
+  @Test
+  void anUpdateReplacesTheMemberThatFailsItsHealthCheckFirst() throws Rejection {
+    deployed();
+    var most = watchDisruptions();
+    reportFailedChecks(task("etcd3"), 4);
+
+    updateAll();
+    world.settle();
+    assertThat(membersAt(2)).containsExactly("etcd3");
+
+    world.passWorking(ofMinutes(2));
+    assertThat(membersAt(2)).hasSize(3);
+    assertThat(most).hasValue(1);
+  }
+
+  @Test
+  void membersWhoseChecksAllFailAreNotReplacedTogether() throws Rejection {
+    deployed();
+    tasks().forEach(task -> reportFailedChecks(task, 4));
+
+    updateAll();
+    world.pass(ofSeconds(30));
+
+    assertThat(membersAt(2)).hasSize(1);
+  }
+
+  @Test
+  void membersThatAreDownGetAFixOneServiceAfterTheOther() throws Rejection {
+    deployed();
+    tasks().forEach(world::fail);
+
+    MEMBERS.forEach(name -> world.pass(ofSeconds(1)).newArgs(service(name).getId(), "new"));
+    world.settle();
+
+    assertThat(membersAt(2)).hasSize(3);
   }
 
   @Test

@@ -86,7 +86,8 @@ public final class SlotIdentityPlanner implements Planner {
   private static boolean isOfStatelessRevision(Service service, Task task) {
     var revision = SpecRevisions.template(service, task.getSpecVersion());
     return !SpecRevisions.isCurrent(service, task)
-        && !ReplicaTraits.of(service.getSpec(), revision, ReplicaTraits.Observed.NOTHING).hasIdentity();
+        && !ReplicaTraits.of(service.getSpec(), revision, ReplicaTraits.Observed.NOTHING)
+            .hasIdentity();
   }
 
   private static List<SlotIdentity> current(ClusterState state, Service service) {

@@ -60,23 +60,51 @@ public final class Planners {
   /// @param ids creates the ids of new objects
   public static List<Planner> create(IdSource ids, LeaseGrants grants) {
     var tasks = new TaskFactory(ids);
-    return Stream.of(observeCluster(grants), trackData(tasks, ids), prepareNetworks(), fillSlots(tasks), replaceTasks(tasks, ids), placeTasks(), maintain(ids), deployStacks(ids)).flatMap(List::stream).toList();
+    return Stream.of(
+            observeCluster(grants),
+            trackData(tasks, ids),
+            prepareNetworks(),
+            fillSlots(tasks),
+            replaceTasks(tasks, ids),
+            placeTasks(),
+            maintain(ids),
+            deployStacks(ids))
+        .flatMap(List::stream)
+        .toList();
   }
 
-  /// Records owners, the feature level, leases and the conditions of nodes, and takes back lost tasks. Leases come before any planner of tasks, so that they depend only on what is committed.
+  /// Records owners, the feature level, leases and the conditions of nodes, and takes back lost
+  /// tasks. Leases come before any planner of tasks, so that they depend only on what is committed.
   private static List<Planner> observeCluster(LeaseGrants grants) {
-    return List.of(new OwnerPlanner(), new FeatureLevelPlanner(FeatureLevels.PROGRAM), new SingletonLeasePlanner(grants), new NodeConditionPlanner(), new ManagerReplacementPlanner(), new LostTaskPlanner());
+    return List.of(
+        new OwnerPlanner(),
+        new FeatureLevelPlanner(FeatureLevels.PROGRAM),
+        new SingletonLeasePlanner(grants),
+        new NodeConditionPlanner(),
+        new ManagerReplacementPlanner(),
+        new LostTaskPlanner());
   }
 
   /// Advances volume jobs and records where data is, before any task is replaced or placed.
   private static List<Planner> trackData(TaskFactory tasks, IdSource ids) {
     var claims = new VolumeClaimPlanner();
-    return List.of(new VolumeJobPlanner(tasks, claims), claims, new VolumeClaimReaper(), new VolumeStandbyPlanner(ids), new VolumeJobReaper());
+    return List.of(
+        new VolumeJobPlanner(tasks, claims),
+        claims,
+        new VolumeClaimReaper(),
+        new VolumeStandbyPlanner(ids),
+        new VolumeJobReaper());
   }
 
   /// Prepares certificates, tunnels, floating IPs, ports and the addresses that slots keep.
   private static List<Planner> prepareNetworks() {
-    return List.of(new CaRotationPlanner(), new TunnelPlanner(), new FloatingPlanner(), new FloatingJobPlanner(), new PortPlanner(), new SlotIdentityPlanner());
+    return List.of(
+        new CaRotationPlanner(),
+        new TunnelPlanner(),
+        new FloatingPlanner(),
+        new FloatingJobPlanner(),
+        new PortPlanner(),
+        new SlotIdentityPlanner());
   }
 
   /// Decides which services run, and gives each its slots.
@@ -86,17 +114,33 @@ public final class Planners {
 
   /// Replaces the tasks of filled slots. Each planner gives `Successors` a reason.
   private static List<Planner> replaceTasks(TaskFactory tasks, IdSource ids) {
-    return List.of(new RearrangePlanner(tasks, ids), new AutopilotSpreadPlanner(ids), new RestartPlanner(tasks), new DrainMovePlanner(ids), new EvictPlanner(tasks), new UpdatePlanner(tasks), new SickNodePlanner(tasks), new SharedNamespacePlanner(tasks));
+    return List.of(
+        new RearrangePlanner(tasks, ids),
+        new AutopilotSpreadPlanner(ids),
+        new RestartPlanner(tasks),
+        new DrainMovePlanner(ids),
+        new EvictPlanner(tasks),
+        new UpdatePlanner(tasks),
+        new SickNodePlanner(tasks),
+        new SharedNamespacePlanner(tasks));
   }
 
-  /// Gives new tasks their addresses and nodes in the same round, so that all compete for nodes together.
+  /// Gives new tasks their addresses and nodes in the same round, so that all compete for nodes
+  /// together.
   private static List<Planner> placeTasks() {
     return List.of(new AddressPlanner(), new SchedulePlanner());
   }
 
-  /// Updates the revisions of tasks, schedules backups, removes what is unused, and distributes images.
+  /// Updates the revisions of tasks, schedules backups, removes what is unused, and distributes
+  /// images.
   private static List<Planner> maintain(IdSource ids) {
-    return List.of(new RevisionPlanner(), new VolumeBackupPlanner(ids), new ReapPlanner(), new SecretVersionReaper(), new ImagePlanner(), new RegistryCopyPlanner());
+    return List.of(
+        new RevisionPlanner(),
+        new VolumeBackupPlanner(ids),
+        new ReapPlanner(),
+        new SecretVersionReaper(),
+        new ImagePlanner(),
+        new RegistryCopyPlanner());
   }
 
   /// Advances deployments, judging by everything that this round has decided.

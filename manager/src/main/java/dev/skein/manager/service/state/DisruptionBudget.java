@@ -23,13 +23,17 @@ import org.jspecify.annotations.Nullable;
 /// is down.
 ///
 /// The members of a clustered workload share one budget, by default of one replica. A slot whose
-/// task is not replaced counts as missing there, because its cluster still counts on it.
+/// task is not replaced counts as missing there, because its cluster still counts on it. So does a
+/// member whose last health check has failed. Unlike members that are down, such members are taken
+/// down only within the budget, because all checks fail together when a cluster loses its quorum.
 ///
 /// Made for one planning call, on the state that the earlier planners left; owned by its thread.
 public final class DisruptionBudget {
   private final long unavailableMax;
   private final long movesMax;
   private final Set<Slot> available = new HashSet<>();
+  // The members that run, but fail their health checks. They count as unavailable too.
+  private final Set<Slot> failing = new HashSet<>();
   private long unavailable;
   private long moving;
   // The first slot that is missing, or else being moved.
@@ -91,6 +95,10 @@ public final class DisruptionBudget {
       }
       if (filling.stream().anyMatch(task -> isAvailable(task, state))) {
         available.add(slot);
+        if (isClustered && filling.stream().noneMatch(task -> isHealthy(task, state))) {
+          failing.add(slot);
+          miss(slot);
+        }
       } else if (isClustered || filling.stream().anyMatch(task -> isMissing(slot, task, state))) {
         miss(slot);
       }
@@ -119,6 +127,10 @@ public final class DisruptionBudget {
         && !SlotHistory.isLost(task, state);
   }
 
+  private static boolean isHealthy(Task task, ClusterState state) {
+    return isAvailable(task, state) && task.getStatus().getHealth().getFailingStreak() == 0;
+  }
+
   private static boolean isMissing(Slot slot, Task task, ClusterState state) {
     return !TaskStates.isTerminal(task.getStatus().getState())
         && !(slot.isOfGlobalService() && SlotHistory.isLost(task, state));
@@ -134,7 +146,7 @@ public final class DisruptionBudget {
     return disrupted;
   }
 
-  /// Whether the slot has a replica that serves, and was not taken down.
+  /// Whether the slot has a replica that runs, and was not taken down.
   public boolean serves(Slot slot) {
     return available.contains(slot);
   }
@@ -152,12 +164,19 @@ public final class DisruptionBudget {
     if (!available.contains(slot)) {
       return true;
     }
-    if (left() == 0) {
+    if (unavailableBeside(slot) >= unavailableMax) {
       return false;
     }
     available.remove(slot);
-    miss(slot);
+    if (!failing.remove(slot)) {
+      miss(slot);
+    }
     return true;
+  }
+
+  /// Members that fail their health checks don't wait for each other, or none could get a fix.
+  private long unavailableBeside(Slot slot) {
+    return failing.contains(slot) ? unavailable - failing.size() : unavailable;
   }
 
   /// Moves a slot's replica to another node if the budget allows it. Without `max_unavailable`, the
@@ -171,7 +190,7 @@ public final class DisruptionBudget {
       return true;
     }
     if (startFirst || unavailableMax == Long.MAX_VALUE) {
-      if (unavailable + moving >= movesMax) {
+      if (unavailableBeside(slot) + moving >= movesMax) {
         return false;
       }
       if (startFirst) {

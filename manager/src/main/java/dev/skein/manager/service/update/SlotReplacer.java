@@ -56,6 +56,11 @@ final class SlotReplacer {
     Obstacles and(String why) {
       return new Obstacles(placeless + 1, placeless == 0 ? why : reason, isOverBudget, false);
     }
+
+    /// Adds a slot that has to wait for its turn.
+    Obstacles awaiting(String what) {
+      return new Obstacles(placeless, reason.isEmpty() ? what : reason, true, false);
+    }
   }
 
   SlotReplacer(
@@ -94,7 +99,12 @@ final class SlotReplacer {
       return obstacles;
     }
     var awaitsFetches = obstacles.placeless() > 0;
+    var awaitedByAll = MemberTurns.holdsAll(state, service);
     for (var history : slots.outOfDate()) {
+      if (awaitedByAll != null && serving(history) == null) {
+        obstacles = obstacles.awaiting(awaitedByAll);
+        continue;
+      }
       if (awaitsFetches && (!isRestored || protectedTask(history) != null)) {
         continue;
       }
@@ -132,8 +142,7 @@ final class SlotReplacer {
         }
         var awaited = takeTurn(last);
         if (awaited != null) {
-          var reason = obstacles.reason().isEmpty() ? awaited : obstacles.reason();
-          obstacles = new Obstacles(obstacles.placeless(), reason, true, false);
+          obstacles = obstacles.awaiting(awaited);
           continue;
         }
         if (found instanceof SuccessorTrial.Place place) {

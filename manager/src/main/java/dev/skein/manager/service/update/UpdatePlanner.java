@@ -184,13 +184,14 @@ public final class UpdatePlanner implements Planner {
         return;
       }
       var member = MemberTurns.failedBefore(state, service, begunAt);
-      if (member != null) {
-        var cause =
-            " because the update of %s, a member of the same cluster, has failed"
-                .formatted(member.getSpec().getName());
-        if (stopFor(cause, service, rollout)) {
-          return;
-        }
+      if (member != null
+          && stopFor(" because " + MemberTurns.describe(member, "has failed"), service, rollout)) {
+        return;
+      }
+      var paused = MemberTurns.pausedBefore(state, service);
+      if (paused != null) {
+        pause(service, rollout, " because " + MemberTurns.describe(paused, "is paused"));
+        return;
       }
       if (slots.isHolding(rollout)) {
         hold(service, slots);

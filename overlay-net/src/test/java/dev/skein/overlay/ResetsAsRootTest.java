@@ -378,7 +378,11 @@ final class ResetsAsRootTest {
     hosts.pass(Duration.ofMinutes(5));
     assertWorks(all);
 
-    // The node has lost only its daemon or the managers, and still forwards.
+    // The node has lost only its daemon or the managers, and still forwards. Its firewall admits
+    // only the documented ports.
+    node.nft(
+        "table ip wall { chain in { type filter hook input priority 0; ct state new"
+            + " tcp dport != 20000-29999 drop; }; }");
     tellOfOtherNode(true, true);
     passSeconds(7);
     assertWorks(all);

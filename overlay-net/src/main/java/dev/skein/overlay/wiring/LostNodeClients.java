@@ -6,6 +6,7 @@ import dev.skein.common.net.TcpProbe;
 import dev.skein.host.net.FlowTable;
 import dev.skein.host.net.TcpSockets;
 import dev.skein.model.network.Ports;
+import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.PortConfig;
@@ -48,7 +49,7 @@ final class LostNodeClients {
     long dueAt;
     boolean isReset;
 
-    /// A connection to a closed port of the node.
+    /// A connection to the closed port of the node that the tunnel and the firewalls admit.
     @Nullable TcpProbe probe;
 
     Absence(NetworkPeer peer, long now) {
@@ -133,7 +134,7 @@ final class LostNodeClients {
         ConnectionResets.PART,
         () -> {
           var address = IpArguments.address(absence.peer.getAddr());
-          var target = new InetSocketAddress(address, NetworkDoctor.CLOSED_PORT);
+          var target = new InetSocketAddress(address, HostTaskNetwork.PROBED_PORT);
           absence.probe = new TcpProbe(node.host().call(SocketChannel::open), null, target);
         });
     return false;

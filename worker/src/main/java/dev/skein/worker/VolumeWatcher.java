@@ -7,10 +7,12 @@ import dev.skein.host.file.DiskCaches;
 import dev.skein.host.file.DiskSpace;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.NodeDescription;
+import dev.skein.proto.v1.NodeShares;
 import dev.skein.proto.v1.NodeVolumeNames;
 import dev.skein.worker.agent.Agent;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.container.ContainerRuntime;
+import dev.skein.worker.volume.store.NetworkFileSystems;
 import dev.skein.worker.volume.store.VolumeInventory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -37,6 +39,7 @@ final class VolumeWatcher implements AutoCloseable {
   private final ContainerRuntime containers;
   private final Semaphore changes = new Semaphore(0);
   private volatile @Nullable NodeVolumeNames names;
+  private volatile NodeShares shares = NodeShares.getDefaultInstance();
   private volatile long room = -1;
   private volatile Set<Path> secondDisks = Set.of();
   private volatile boolean closed;
@@ -70,6 +73,9 @@ final class VolumeWatcher implements AutoCloseable {
     if (present != null) {
       description.setVolumes(present);
     }
+    if (shares.getSerializedSize() > 0) {
+      description.setShares(shares);
+    }
     if (room >= 0) {
       description.setVolumeRoom(room);
     }
@@ -99,12 +105,14 @@ final class VolumeWatcher implements AutoCloseable {
   /// @return whether the list has changed
   private boolean count() {
     try {
+      var sharesBefore = shares;
+      shares = NetworkFileSystems.of(containers.volumes());
       var before = names;
       var after = VolumeInventory.of(containers.volumes());
       names = after;
       secondDisks = containers.volumes().roots().linked();
       var hasOtherRoom = measureRoom();
-      return hasOtherRoom || !after.equals(before);
+      return hasOtherRoom || !after.equals(before) || !shares.equals(sharesBefore);
     } catch (IOException | UncheckedIOException e) {
       LOG.debug("the volumes can't be listed", e);
       return false;

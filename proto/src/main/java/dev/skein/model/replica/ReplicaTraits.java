@@ -100,30 +100,36 @@ public final class ReplicaTraits {
         found.add(Trait.SOLE_WRITER, "anonymous volume");
       }
     }
-    return switch (service.getWorkload()) {
-      case WORKLOAD_UNSPECIFIED, UNRECOGNIZED -> found;
+    return found.declared(service.getWorkload());
+  }
+
+  private ReplicaTraits declared(Workload workload) {
+    return switch (workload) {
+      case WORKLOAD_UNSPECIFIED, UNRECOGNIZED -> this;
       // Pinned data stays: only --volume-roaming lets a replica start with an empty volume.
-      case WORKLOAD_STATELESS -> found.without(Trait.LOCAL_DATA).without(Trait.SOLE_WRITER);
-      case WORKLOAD_SINGLETON -> found.with(Trait.SINGLETON);
-      case WORKLOAD_CLUSTERED -> found.with(Trait.CLUSTERED);
+      case WORKLOAD_STATELESS -> without(Trait.LOCAL_DATA).without(Trait.SOLE_WRITER);
+      case WORKLOAD_SINGLETON -> with(Trait.SINGLETON);
+      case WORKLOAD_CLUSTERED -> with(Trait.CLUSTERED);
     };
   }
 
-  /// Classifies a task on its node, which does not know the service. It assumes that the task is
-  /// the only writer of its data, unless it is a global task, which no other node takes over.
+  /// Classifies a task on its node, which does not know the other replicas. It assumes that the
+  /// task is the only writer of its data, unless it is a global task, which no other node takes
+  /// over.
   public static ReplicaTraits of(AssignedTask assigned) {
     var isGlobal = assigned.getTask().getSlot() == 0;
     var found = ofTask(assigned.getSpec(), assigned.getTask().hasJobIteration(), isGlobal);
     found.addIf(Trait.SINGLETON, assigned.getTask().getSingleton());
     for (var mount : DataMount.of(assigned.getSpec())) {
       if (!isGlobal || mount.storage() != Storage.HOST_PATH) {
-        found.addData(mount, false);
+        var isShare = assigned.getShareTargetsList().contains(mount.spec().getTarget());
+        found.addData(isShare ? new DataMount(mount.spec(), Storage.SERVER) : mount, false);
       }
       if (!isGlobal && mount.isWrittenAndLasting()) {
         found.add(Trait.SOLE_WRITER, mount.describe());
       }
     }
-    return found;
+    return found.declared(assigned.getWorkload());
   }
 
   private static ReplicaTraits ofTask(TaskSpec task, boolean isJob, boolean isGlobal) {

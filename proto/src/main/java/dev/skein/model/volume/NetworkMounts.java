@@ -10,16 +10,19 @@ public final class NetworkMounts {
 
   /// Whether the mount's files are on one of the node's network file systems.
   public static boolean contains(NodeShares shares, DataMount mount) {
+    var path = hostPath(mount);
+    return path.isEmpty()
+        ? shares.getVolumesList().contains(mount.spec().getSource())
+        : containsPath(shares, path);
+  }
+
+  /// Returns the path of the node that the mount itself names; "" for other volumes.
+  public static String hostPath(DataMount mount) {
     var options = mount.spec().getVolumeOptions().getDriverConfig().getOptionsMap();
     if (Mounts.isBound(options)) {
-      return containsPath(shares, options.getOrDefault("device", ""));
+      return options.getOrDefault("device", "");
     }
-    return switch (mount.storage()) {
-      case SERVER -> true;
-      case TASK -> false;
-      case HOST_PATH -> containsPath(shares, mount.source());
-      case NODE_VOLUME -> options.isEmpty() && shares.getVolumesList().contains(mount.source());
-    };
+    return NodePaths.isPath(mount.spec().getSource()) ? mount.spec().getSource() : "";
   }
 
   /// Whether the innermost mount point around the path is that of a network file system. This

@@ -104,6 +104,9 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     if (told.hasVolumes()) {
       taken.setVolumes(VolumeReportSanitizer.names(told.getVolumes()));
     }
+    if (told.hasShares()) {
+      taken.setShares(VolumeReportSanitizer.shares(told.getShares()));
+    }
     taken.addAllKeptDisks(VmReportSanitizer.disks(intake, told.getKeptDisksList()));
     if (told.hasProxyOutage()) {
       var outage = told.getProxyOutage();

@@ -89,23 +89,26 @@ final class SessionTable implements FeedOutput {
   }
 
   /// Tells the nodes when a service has moved to another stack, whose users may then read its logs,
-  /// and when the firewall policy of its tasks has changed.
+  /// and when its workload, its shares or the firewall policy of its tasks have changed.
   void serviceChanged(ObjectChange<Service> change, ClusterState state) {
     var before = change.before();
     var after = change.object();
     if (before == null) {
       return;
     }
-    var moved = !Stacks.owner(Kinds.SERVICE, before).equals(Stacks.owner(Kinds.SERVICE, after));
+    var concernsAll =
+        !Stacks.owner(Kinds.SERVICE, before).equals(Stacks.owner(Kinds.SERVICE, after))
+            || before.getSpec().getWorkload() != after.getSpec().getWorkload()
+            || !before.getSharesList().equals(after.getSharesList());
     var revisions = FirewallPolicies.changed(before, after);
-    if (!moved && revisions.isEmpty()) {
+    if (!concernsAll && revisions.isEmpty()) {
       return;
     }
     for (var task : state.tasksOfService(change.id())) {
       var session = byNode.get(task.getNodeId());
       if (session != null
           && AssignmentBuilder.isAssigned(task)
-          && (moved || revisions.contains(task.getSpecVersion()))) {
+          && (concernsAll || revisions.contains(task.getSpecVersion()))) {
         session.update(AssignmentBuilder.brief(state, task).build());
         touched.add(session);
       }

@@ -7,6 +7,7 @@ import dev.skein.manager.service.state.SlotIdentities;
 import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.KeptDisks;
+import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
@@ -98,6 +99,13 @@ public final class AssignmentBuilder {
     var service = state.service(task.getServiceId());
     if (service != null) {
       assigned.setStack(Stacks.owner(Kinds.SERVICE, service));
+      assigned.setWorkload(service.getSpec().getWorkload());
+      var node = service.getSharesCount() == 0 ? null : state.node(task.getNodeId());
+      if (node != null) {
+        Shares.Required.of(service, SpecRevisions.template(service, task.getSpecVersion()))
+            .on(node)
+            .forEach(mount -> assigned.addShareTargets(mount.spec().getTarget()));
+      }
       var policy = FirewallPolicies.of(service, task.getSpecVersion());
       if (policy != null) {
         assigned.setFirewall(policy);

@@ -6,6 +6,7 @@ import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.StandbySettings;
+import dev.skein.proto.v1.NodeShares;
 import dev.skein.proto.v1.NodeVolumeNames;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobType;
@@ -29,6 +30,18 @@ public final class VolumeReportSanitizer {
     var room = take(told.getWithDataList(), NAMES_CHARS, taken::addWithData);
     room = take(told.getWithoutDataList(), room, taken::addWithoutData);
     return taken.setIncomplete(room < 0 || told.getIncomplete()).build();
+  }
+
+  /// A part of the report could pass a local disk off as a share, so one that is too large counts
+  /// as empty. The managers only compare its names, and never show them.
+  public static NodeShares shares(NodeShares told) {
+    var taken =
+        NodeShares.newBuilder()
+            .addAllPaths(told.getPathsList())
+            .addAllLocalPaths(told.getLocalPathsList())
+            .addAllVolumes(told.getVolumesList())
+            .build();
+    return taken.getSerializedSize() <= NAMES_CHARS ? taken : NodeShares.getDefaultInstance();
   }
 
   private static int take(List<String> names, int room, Consumer<String> add) {

@@ -59,7 +59,7 @@ class ReplicaTraitsTest {
         case "sidecar" -> container.getNamespaceOwnersBuilder().setPid("main");
         case "stateless", "singleton", "clustered" ->
             spec.setWorkload(Workload.valueOf("WORKLOAD_" + word.toUpperCase(Locale.ROOT)));
-        case "plain", "claimed", "alone" -> {}
+        case "plain", "claimed", "alone", "share" -> {}
         default -> throw new IllegalArgumentException(word);
       }
     }
@@ -185,11 +185,18 @@ class ReplicaTraitsTest {
     "volume=v, 0, false",
     "volume=v ro, 1, false",
     "volume=v device=:/x, 1, false",
-    "ip, 1, false"
+    "ip, 1, false",
+    "clustered, 1, false",
+    "bind=/srv stateless, 1, true",
+    "bind=/srv stateless share, 1, false",
+    "volume=v stateless, 1, false"
   })
   void aNodeDecidesByTheTaskAlone(String words, int slot, boolean mayStart) {
     var assigned = AssignedTask.newBuilder().setSpec(spec(words).getTaskTemplate());
-    assigned.getTaskBuilder().setSlot(slot);
+    assigned.setWorkload(spec(words).getWorkload()).getTaskBuilder().setSlot(slot);
+    if (words.contains("share")) {
+      assigned.addShareTargets("");
+    }
 
     assertThat(ReplicaTraits.of(assigned.build()).mayStartWithoutLeader()).isEqualTo(mayStart);
   }

@@ -21,6 +21,7 @@ import dev.skein.worker.runtime.TaskExit;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.secret.TaskSecrets;
+import dev.skein.worker.volume.store.NetworkFileSystems;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -286,6 +287,7 @@ public final class TaskEffectExecutor {
       if (next == null) {
         throw new IOException("task " + task.id() + " was not prepared");
       }
+      NetworkFileSystems.requireMounted(task.assignment());
       var kind = runtime(task).kind();
       var request = TaskSpecs.attachRequest(task, kind);
       if (request.guest() != null) {

@@ -255,7 +255,8 @@ public final class TaskStateMachine {
       merged.setReplica(newer.getReplica());
     }
     if (newer.hasStack()) {
-      merged.setStack(newer.getStack());
+      merged.setStack(newer.getStack()).setWorkloadValue(newer.getWorkloadValue());
+      merged.clearShareTargets().addAllShareTargets(newer.getShareTargetsList());
     }
     if (newer.hasFirewall()) {
       merged.setFirewall(newer.getFirewall());

@@ -69,6 +69,12 @@ public final class VolumeOptions {
                   "Also back up the mount at this target path (a bind mount, or a volume with"
                       + " driver options)")
               .addAndRemove("Stop backing up the mount at this target"),
+          row(BACKUP, "Exclude", TEXT_SET.named("target"), "x-skein.backup.exclude", "Exclude")
+              .flag(
+                  "backup-exclude",
+                  "Let backups and checkpoints omit the mount at this target path (a bind mount,"
+                      + " or a volume with driver options)")
+              .addAndRemove("Stop excluding the mount at this target"),
           row(BACKUP, "KeepLast", SNAPSHOTS, "x-skein.backup.keep.last", NONE),
           row(BACKUP, "KeepDaily", SNAPSHOTS, "x-skein.backup.keep.daily", NONE),
           row(BACKUP, "KeepWeekly", SNAPSHOTS, "x-skein.backup.keep.weekly", NONE),

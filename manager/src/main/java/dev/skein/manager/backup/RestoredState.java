@@ -11,6 +11,7 @@ import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.volume.BackupSettings;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
@@ -189,7 +190,7 @@ public final class RestoredState {
   private static boolean hasSetting(ClusterState state, VolumeClaim claim) {
     var service = state.serviceByName(claim.getService());
     return service != null
-        && (service.getSpec().hasVolumeBackup() || service.getSpec().hasStandby());
+        && (BackupSettings.isSet(service.getSpec()) || service.getSpec().hasStandby());
   }
 
   /// The lost swarm may have continued a job. Undoing a move or a restore could then unseal an

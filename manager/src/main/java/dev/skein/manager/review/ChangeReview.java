@@ -49,4 +49,11 @@ public final class ChangeReview {
         ? Losses.advisory(distinct)
         : distinct;
   }
+
+  /// Marks losses of a request, for which no service label can give consent.
+  public static List<Loss> requireConsent(ClusterState state, List<Loss> losses) {
+    return FeatureLevels.level(state.cluster()) < Feature.FEATURE_SAFE_DEFAULTS.getNumber()
+        ? losses
+        : losses.stream().map(loss -> loss.toBuilder().setNeedsConsent(true).build()).toList();
+  }
 }

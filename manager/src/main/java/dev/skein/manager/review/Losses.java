@@ -80,10 +80,12 @@ public final class Losses {
     }
     var labels = new ArrayList<String>();
     needed.stream()
+        .filter(loss -> !loss.getConsentLabel().isEmpty())
         .collect(Collectors.groupingBy(Loss::getConsentLabel, TreeMap::new, Collectors.toList()))
         .forEach((key, each) -> labels.add(key + "=" + types(each)));
-    return "%s. If you intend them, add --accept-losses %s to the skein command, or the label %s to the service"
-        .formatted(refusal, types(needed), UserText.some(labels, LABELS_NAMED));
+    var byLabel = ", or the label %s to the service".formatted(UserText.some(labels, LABELS_NAMED));
+    return "%s. If you intend them, add --accept-losses %s to the skein command%s"
+        .formatted(refusal, types(needed), labels.isEmpty() ? "" : byLabel);
   }
 
   private static String types(List<Loss> losses) {

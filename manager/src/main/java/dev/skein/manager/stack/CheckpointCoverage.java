@@ -3,6 +3,7 @@ package dev.skein.manager.stack;
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -34,6 +35,14 @@ final class CheckpointCoverage {
       return service.getSpec().getTaskTemplate().getContainerSpec().getMountsList().stream()
           .anyMatch(mount -> mount.getSource().equals(claim.getVolume()) && !mount.getReadOnly());
     }
+
+    /// Volumes with driver options are reviewed by their targets, which users can exclude.
+    boolean writesToNode() {
+      return AnonymousVolumes.isName(volume)
+          || (writes()
+              && OutsideMount.of(service.getSpec()).stream()
+                  .noneMatch(mount -> mount.source().equals(claim.getVolume())));
+    }
   }
 
   /// @param revision has the rights of a deployer who asks
@@ -51,7 +60,7 @@ final class CheckpointCoverage {
     return groups;
   }
 
-  /// Why each of the stack's other volumes is left out, by its name.
+  /// Why each other volume that the stack writes to is left out, by its name.
   Map<String, String> omitted() {
     return omitted;
   }
@@ -70,7 +79,7 @@ final class CheckpointCoverage {
       var reason = obstacle(use.volume, group, uses);
       if (reason == null) {
         volumes.add(use.volume);
-      } else {
+      } else if (use.writesToNode()) {
         omitted.put(use.volume, reason);
       }
     }

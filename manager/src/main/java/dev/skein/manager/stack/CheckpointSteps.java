@@ -1,11 +1,19 @@
 package dev.skein.manager.stack;
 
+import static dev.skein.proto.v1.LossType.LOSS_TYPE_CHECKPOINT;
+
 import dev.skein.common.time.Times;
+import dev.skein.manager.review.ChangeReview;
+import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.volume.admission.VolumeBackupRules;
+import dev.skein.manager.volume.admission.OmittedMounts;
 import dev.skein.manager.volume.plan.CheckpointRules;
+import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.Loss;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StackRevision;
 import dev.skein.proto.v1.StackRevisionOrBuilder;
 import dev.skein.proto.v1.VolumeJob;
@@ -27,23 +35,45 @@ final class CheckpointSteps {
 
   private CheckpointSteps() {}
 
-  /// Says what the checkpoint of a new revision would lack.
-  static List<String> warnings(ClusterState state, String stack, StackRevisionOrBuilder revision) {
+  /// Adds to the response what the checkpoint of a new revision would lack. An exclusion counts if
+  /// the running service or the new definition has it.
+  static void review(
+      ClusterState state,
+      String stack,
+      StackRevisionOrBuilder revision,
+      List<ServiceSpec> wanted,
+      DeployStackResponse.Builder answer) {
     var coverage = new CheckpointCoverage(state, stack, revision);
-    var warnings = new ArrayList<String>();
+    var losses = new ArrayList<Loss>();
     coverage
         .omitted()
-        .forEach((name, why) -> warnings.add("the checkpoint lacks volume " + name + ": " + why));
+        .forEach((name, why) ->
+            losses.add(
+                Losses.of(
+                    LOSS_TYPE_CHECKPOINT, name, "the checkpoint lacks volume %s: %s", name, why)));
     for (var service : Stacks.members(state, Kinds.SERVICE, stack).values()) {
-      for (var mount : VolumeBackupRules.omitted(service.getSpec())) {
-        warnings.add(
-            "service %s: the checkpoint lacks %s".formatted(service.getSpec().getName(), mount));
+      var name = service.getSpec().getName();
+      var targets = new ArrayList<>(OmittedMounts.notExcluded(service.getSpec()));
+      wanted.stream()
+          .filter(spec -> spec.getName().equals(name))
+          .forEach(spec -> targets.removeIf(target -> OutsideMount.isExcluded(spec, target)));
+      if (!targets.isEmpty()) {
+        losses.add(
+            Losses.of(
+                LOSS_TYPE_CHECKPOINT,
+                name,
+                "service %1$s: the checkpoint lacks %2$s, because it can't hold bind mounts or"
+                    + " volumes with driver options. To always leave that out, add \"exclude:"
+                    + " [%2$s]\" under x-skein.backup",
+                name,
+                String.join(", ", targets)));
       }
     }
+    DeploymentReview.tell(answer, ChangeReview.requireConsent(state, losses));
     if (coverage.groups().isEmpty()) {
-      warnings.add("no checkpoint is taken, because the stack has no volume that one could hold");
+      answer.addWarnings(
+          "no checkpoint is taken, because the stack has no volume that one could hold");
     }
-    return warnings;
   }
 
   /// Returns the revision after the step. Throws if the checkpoint has failed.

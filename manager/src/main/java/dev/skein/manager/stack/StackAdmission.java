@@ -157,13 +157,12 @@ public final class StackAdmission {
     }
     var isCurrent = isCurrent(state, stack, definition, revision, dryRun);
     if (revision.hasCheckpoint()) {
-      dryRun
-          .answer()
-          .setCheckpoint(true)
-          .addAllWarnings(
-              isCurrent && !Stacks.isDeploying(stack)
-                  ? List.of("no checkpoint is taken, because nothing changes")
-                  : CheckpointSteps.warnings(state, name, revision));
+      dryRun.answer().setCheckpoint(true);
+      if (!isCurrent) {
+        CheckpointSteps.review(state, name, revision, specs, dryRun.answer());
+      } else if (!Stacks.isDeploying(stack)) {
+        dryRun.answer().addWarnings("no checkpoint is taken, because nothing changes");
+      }
     }
     if (isCurrent) {
       return renewed.equals(stack)

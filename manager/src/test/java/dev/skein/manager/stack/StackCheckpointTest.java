@@ -20,6 +20,7 @@ import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeState;
@@ -321,10 +322,13 @@ class StackCheckpointTest extends StackWorld {
     outsider("reader", "shop_files", true);
     version("3");
 
-    assertThat(deploy().getWarningsList())
-        .contains(
+    var losses = deploy().getLossesList();
+    assertThat(losses).allMatch(Loss::getNeedsConsent);
+    assertThat(losses)
+        .map(loss -> loss.getText().replaceFirst(",.*", ""))
+        .containsExactly(
             "the checkpoint lacks volume shared: a service outside the stack writes to it",
-            "service db: the checkpoint lacks /2 (a bind of the node)");
+            "service db: the checkpoint lacks /2");
     world.work();
     assertThat(jobs())
         .flatMap(VolumeJob::getVolumesList)

@@ -2,15 +2,42 @@ package dev.skein.model.volume;
 
 import dev.skein.common.time.Times;
 import dev.skein.proto.v1.BackupConsistency;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeBackupConfig;
 import java.time.Duration;
+import java.util.List;
+import java.util.stream.Stream;
 
 /// The defaults and the words of the settings with which volumes are backed up.
 public final class BackupSettings {
+  /// The service label with which Docker's client excludes targets, separated by commas.
+  public static final String EXCLUDE_LABEL = "skein.backup-exclude";
+
   private static final Duration FREEZE_LIMIT = Duration.ofSeconds(10);
   private static final Duration STOP_LIMIT = Duration.ofMinutes(2);
 
   private BackupSettings() {}
+
+  /// Whether the service has backup settings. Exclusions alone are none: they also serve
+  /// checkpoints, and need no repository.
+  public static boolean isSet(ServiceSpec spec) {
+    return spec.getVolumeBackup().getExcludeCount() == 0
+        ? spec.hasVolumeBackup()
+        : withoutExclusions(spec).getSerializedSize() > 0;
+  }
+
+  /// Returns the settings on which services that share a volume must agree.
+  public static VolumeBackupConfig withoutExclusions(ServiceSpec spec) {
+    return spec.getVolumeBackup().toBuilder().clearExclude().build();
+  }
+
+  /// Returns the targets that [#EXCLUDE_LABEL] names.
+  public static List<String> excludedByLabel(ServiceSpec spec) {
+    return Stream.of(spec.getLabelsOrDefault(EXCLUDE_LABEL, "").split(","))
+        .map(String::strip)
+        .filter(target -> !target.isEmpty())
+        .toList();
+  }
 
   /// The default is to run the command if there is one, and otherwise to freeze.
   public static BackupConsistency consistency(VolumeBackupConfig config) {

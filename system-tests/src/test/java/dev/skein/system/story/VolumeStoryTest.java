@@ -360,6 +360,9 @@ final class VolumeStoryTest {
     var password = Files.writeString(directory.resolve("password"), "not a secret");
     cli.ok(words("secret create restic ?", password.toString()));
     cli.ok(words("volume repository add nas ? --password-secret restic", directory + "/nas"));
+    assertThat(cli.fails(words("volume backup pg")))
+        .contains("--backup-exclude-add " + Postgres.SOCKETS);
+    cli.ok(words("service update -d --backup-exclude-add ? pg", Postgres.SOCKETS));
     try (var writer = PostgresWriter.start(sockets())) {
       var before = writer.awaitMore();
       assertThat(cli.ok(words("volume backup pg"))).contains("freeze");
@@ -371,9 +374,7 @@ final class VolumeStoryTest {
       assertThat(writer.missing(before)).isEmpty();
       assertThat(writer.missing(List.of(afterwards))).containsExactly(afterwards);
     }
-    assertThat(cli.run(words("volume backup pg --consistency stop")).err())
-        .contains("do not cover " + Postgres.SOCKETS)
-        .doesNotContain("failed");
+    cli.ok(words("volume backup pg --consistency stop"));
     Tasks.awaitRunning(manager, "pg", 1);
     var snapshots = cli.ok(words("volume snapshots -q pg")).lines().toList();
     assertThat(snapshots).hasSize(2);

@@ -25,7 +25,7 @@ public final class ServiceFlags {
       cap-drop security-opt oom-score-adj log-driver log-opt isolation credential-spec cpus memory
       firmware disk-bus network-card card-names machine-type cpu-model user-data keep-disk qemu-arg
       keep-disk-rm ssh-key disk pci-device backup-repository backup-schedule backup-timezone backup-consistency
-      backup-pause-limit backup-command backup-include backup-keep backup-rm standby standby-every standby-freeze-limit
+      backup-pause-limit backup-command backup-include backup-exclude backup-keep backup-rm standby standby-every standby-freeze-limit
       standby-failover standby-failover-after standby-max-age replicas max-concurrent max-unavailable
       workload workload-group
       replicas-max-per-node entrypoint hostname user workdir stop-signal stop-grace-period limit-cpu

@@ -87,6 +87,14 @@ final class VolumeBackupFlags {
       PERIODS.forEach(period -> setting.remove(field(period)));
       setting.asMap().putAll(counts.asMap());
     }
+    // An empty setting would turn manual backups on, which need a repository.
+    if (arguments.has("backup-exclude-rm")
+        && ProtoJson.fromAnswer(
+                    spec.getAsJsonObject(SETTING), VolumeBackupConfig.getDefaultInstance())
+                .getSerializedSize()
+            == 0) {
+      spec.remove(SETTING);
+    }
   }
 
   /// Adds the setting to `sheet`.

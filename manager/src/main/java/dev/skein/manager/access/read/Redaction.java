@@ -110,7 +110,7 @@ public final class Redaction {
           VirtualIp network_id addr
           VmSpec machine_type cpu_model pci_devices card_names
           VmSupport qemu_version machine_types cpu_models cpu_flags
-          VolumeBackupConfig repository schedule timezone include
+          VolumeBackupConfig repository schedule timezone include exclude
           VolumeClaim service volume
           NextStandby id node_id base_id
           VolumeJob base_id predates disk

@@ -24,6 +24,7 @@ import dev.skein.model.task.FileReference;
 import dev.skein.model.task.TaskImages;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.volume.BackupSettings;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.MountType;
@@ -118,7 +119,7 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, DeployerD
         var why =
             tenant.owns(mount.getSource()) ? FOREIGN : "has no name of your stacks, STACK_NAME";
         denials.requireShared(SHARE_KIND_VOLUME, mount.getSource(), why);
-        if (spec.hasVolumeBackup()) {
+        if (BackupSettings.isSet(spec)) {
           // A backup would freeze or stop the volume's other users, and delete their snapshots.
           throw denials.adminOnly("backups of the shared volume " + mount.getSource());
         }

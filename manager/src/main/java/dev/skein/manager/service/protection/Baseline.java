@@ -67,7 +67,8 @@ record Baseline(RouteTable routes, Function<String, ServiceSpec> specs) {
       return spec;
     }
     var backedUp = running.toBuilder().setVolumeBackup(recorded.getVolumeBackup()).build();
-    if (VolumeBackupRules.obstacle(backedUp).isEmpty()) {
+    if (VolumeBackupRules.obstacle(backedUp).isEmpty()
+        && (VolumeBackupRules.namesData(backedUp) || running.hasVolumeBackup())) {
       spec.clearVolumeBackup();
     }
     if (StandbyRules.obstacle(running) == null) {

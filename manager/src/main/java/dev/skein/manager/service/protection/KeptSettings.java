@@ -11,6 +11,7 @@ import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.model.network.AddressLists;
 import dev.skein.model.network.Ports;
+import dev.skein.model.volume.BackupSettings;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.PortConfig;
@@ -86,7 +87,7 @@ record KeptSettings(ServiceSpec running, Intent intent, List<Kept> kept) {
 
   /// Keeps the settings that replace those of the wanted backups.
   private ServiceSpec withBackupValues(ServiceSpec wanted) {
-    if (!hasSchedule(running) || !wanted.hasVolumeBackup()) {
+    if (!hasSchedule(running) || !BackupSettings.isSet(wanted)) {
       return wanted;
     }
     var present = running.getVolumeBackup();
@@ -132,8 +133,10 @@ record KeptSettings(ServiceSpec running, Intent intent, List<Kept> kept) {
       return wanted;
     }
     var spec = wanted.toBuilder();
-    if (!wanted.hasVolumeBackup()) {
-      spec.setVolumeBackup(present.toBuilder().clearInclude());
+    if (!BackupSettings.isSet(wanted)) {
+      var excluded = wanted.getVolumeBackup().getExcludeList();
+      spec.setVolumeBackup(
+          present.toBuilder().clearInclude().clearExclude().addAllExclude(excluded));
     }
     var backup = spec.getVolumeBackupBuilder();
     if (keepsSchedule) {
@@ -143,6 +146,7 @@ record KeptSettings(ServiceSpec running, Intent intent, List<Kept> kept) {
     var paths =
         present.getIncludeList().stream()
             .filter(path -> !backup.getIncludeList().contains(path))
+            .filter(path -> !OutsideMount.isExcluded(wanted, path))
             .filter(path -> mounted.contains(OutsideMount.normalized(path)))
             .filter(_ -> backup.getConsistency() != BackupConsistency.BACKUP_CONSISTENCY_STOP)
             .filter(path ->
@@ -151,7 +155,15 @@ record KeptSettings(ServiceSpec running, Intent intent, List<Kept> kept) {
                     file -> file.getVolumeBackup().getIncludeList().contains(path)))
             .toList();
     backup.addAllInclude(paths);
-    if (!VolumeBackupRules.obstacle(spec.build()).isEmpty()) {
+    present.getExcludeList().stream()
+        .filter(path -> mounted.contains(OutsideMount.normalized(path)))
+        .filter(path ->
+            !OutsideMount.isExcluded(wanted, path) && !OutsideMount.isIncluded(wanted, path))
+        .filter(path ->
+            keepsSchedule || keeps(LOSS_TYPE_BACKUP, file -> OutsideMount.isExcluded(file, path)))
+        .forEach(backup::addExclude);
+    if (!VolumeBackupRules.obstacle(spec.build()).isEmpty()
+        || (VolumeBackupRules.namesData(running) && !VolumeBackupRules.namesData(spec.build()))) {
       return wanted;
     }
     if (keepsSchedule) {

@@ -15,6 +15,7 @@ import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.service.Defaults;
+import dev.skein.model.volume.BackupSettings;
 import dev.skein.model.volume.DataMount;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.MountSpec;
@@ -198,7 +199,7 @@ final class VolumeWeakPoints {
     }
     // A deployment is refused unless it is clear which repository takes the backups.
     var repositories = BackupRepositories.names(service.state).size();
-    if (repositories != 1 && !service.spec.hasVolumeBackup()) {
+    if (repositories != 1 && !BackupSettings.isSet(service.spec)) {
       return Optional.of(
           point.setAdvice(
               repositories == 0

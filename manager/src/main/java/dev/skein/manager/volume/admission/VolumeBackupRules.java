@@ -10,11 +10,9 @@ import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.volume.BackupSettings;
 import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.BackupConsistency;
-import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.Service;
@@ -22,12 +20,9 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeBackupConfig;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import java.util.function.Predicate;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 /// Validates the settings with which volumes are backed up.
 public final class VolumeBackupRules {
@@ -59,7 +54,8 @@ public final class VolumeBackupRules {
             spec.getName(), target, targets.isEmpty() ? "it has none" : String.join(", ", targets));
       }
     }
-    var obstacle = obstacle(spec);
+    checkExclusions(spec);
+    var obstacle = BackupSettings.isSet(spec) ? obstacle(spec) : "";
     if (!obstacle.isEmpty()) {
       throw invalid(
           "service %s can't have backups, because %s: leave the setting out, or remove it with"
@@ -68,20 +64,39 @@ public final class VolumeBackupRules {
     }
   }
 
+  private static void checkExclusions(ServiceSpec spec) throws Rejection {
+    for (var target : spec.getVolumeBackup().getIncludeList()) {
+      if (OutsideMount.isExcluded(spec, target)) {
+        throw invalid(
+            "the backups of %s can't both include and exclude '%s'", spec.getName(), target);
+      }
+    }
+    for (var mount : spec.getTaskTemplate().getContainerSpec().getMountsList()) {
+      if (Mounts.type(mount) == MountType.MOUNT_TYPE_VOLUME
+          && mount.getVolumeOptions().getDriverConfig().getOptionsCount() == 0
+          && OutsideMount.isExcluded(spec, mount.getTarget())) {
+        throw invalid(
+            "the backups of %s can't exclude '%s': only bind mounts and volumes with driver options"
+                + " can be excluded",
+            spec.getName(), mount.getTarget());
+      }
+    }
+  }
+
+  /// Whether the spec shows something to back up. The volumes that its image declares don't show.
+  public static boolean namesData(ServiceSpec spec) {
+    return !VolumeLocator.volumesOf(spec.getTaskTemplate()).isEmpty()
+        || !OutsideMount.included(spec).isEmpty();
+  }
+
   /// Says why the service can't have backups, or returns "" if it can.
   public static String obstacle(ServiceSpec spec) {
-    if (VolumeLocator.volumesOf(spec.getTaskTemplate()).isEmpty()
-        && OutsideMount.included(spec).isEmpty()) {
-      return "it mounts no named volume of its node"
-          + (OutsideMount.of(spec).isEmpty()
-              ? ""
-              : ", and its backups include no other mount (--backup-include, or"
-                  + " --backup-include-add in \"service update\")");
-    }
     if (spec.getMode().hasGlobal() || spec.getMode().hasGlobalJob()) {
       return "it is global, and the managers don't record where such a service has its data";
     }
-    return spec.getVolumeRoaming() && !VolumeLocator.volumesOf(spec.getTaskTemplate()).isEmpty()
+    return spec.getVolumeRoaming()
+            && (!VolumeLocator.volumesOf(spec.getTaskTemplate()).isEmpty()
+                || OutsideMount.included(spec).isEmpty())
         ? "a roaming replica may start with an empty volume, which would be backed up over its"
             + " history"
         : "";
@@ -149,7 +164,7 @@ public final class VolumeBackupRules {
   ///
   /// @return warnings
   public static List<String> check(ClusterState state, ServiceSpec spec) throws Rejection {
-    if (!spec.hasVolumeBackup()) {
+    if (!BackupSettings.isSet(spec)) {
       return List.of();
     }
     var _ = repository(state, spec.getVolumeBackup().getRepository());
@@ -160,8 +175,10 @@ public final class VolumeBackupRules {
             .filter(other -> !other.getPendingDelete())
             .filter(other -> Stacks.owner(Kinds.SERVICE, other).equals(stack))
             .map(Service::getSpec)
-            .filter(other -> other.hasVolumeBackup() && !other.getName().equals(spec.getName()))
-            .filter(other -> !other.getVolumeBackup().equals(spec.getVolumeBackup()))
+            .filter(other -> BackupSettings.isSet(other) && !other.getName().equals(spec.getName()))
+            .filter(other ->
+                !BackupSettings.withoutExclusions(other)
+                    .equals(BackupSettings.withoutExclusions(spec)))
             .filter(other ->
                 VolumeLocator.volumesOf(other.getTaskTemplate()).stream()
                     .anyMatch(name -> volumes.contains(name) && !name.contains(".Service.")))
@@ -170,60 +187,10 @@ public final class VolumeBackupRules {
                         + " node only one setting applies: the first with a schedule, by name, and"
                         + " all snapshots stay")
                     .formatted(spec.getName(), other.getName()));
-    return Stream.concat(conflicts, uncovered(spec).stream()).toList();
-  }
-
-  /// Returns a warning that names the service's writable mounts which a backup omits, if any.
-  public static List<String> uncovered(ServiceSpec spec) {
-    var names = omitted(spec, mount -> !OutsideMount.isIncluded(spec, mount.getTarget()));
-    return names.isEmpty()
-        ? List.of()
-        : List.of(
-            "the backups of %s do not cover %s: keep such data in a named volume%s"
-                .formatted(
-                    spec.getName(),
-                    String.join(", ", names),
-                    OutsideMount.of(spec).equals(OutsideMount.included(spec))
-                        ? ""
-                        : ", or name its target in x-skein.backup.include or with"
-                            + " --backup-include (--backup-include-add in \"service update\")"));
-  }
-
-  /// Describes the service's writable mounts that checkpoints omit.
-  public static List<String> omitted(ServiceSpec spec) {
-    return omitted(spec, _ -> true);
-  }
-
-  private static List<String> omitted(ServiceSpec spec, Predicate<MountSpec> counts) {
-    var task = spec.getTaskTemplate();
-    var mounts = task.getContainerSpec().getMountsList();
-    var names = new ArrayList<String>();
-    for (var mount : mounts) {
-      var kind = mount.getReadOnly() || !counts.test(mount) ? "" : uncoveredKind(mount, spec);
-      if (!kind.isEmpty()) {
-        names.add("%s (%s)".formatted(mount.getTarget(), kind));
-      }
-    }
-    if (RuntimeKind.of(task) == RuntimeKind.VM
-        && mounts.stream().noneMatch(it -> it.getTarget().equals("/"))) {
-      names.add("the guest's disk, which is not kept");
-    }
-    return names;
-  }
-
-  private static String uncoveredKind(MountSpec mount, ServiceSpec spec) {
-    if (Mounts.type(mount) == MountType.MOUNT_TYPE_BIND) {
-      return "a bind of the node";
-    } else if (Mounts.type(mount) != MountType.MOUNT_TYPE_VOLUME) {
-      return "";
-    } else if (mount.getVolumeOptions().getDriverConfig().getOptionsCount() > 0) {
-      return "a volume with driver options";
-    }
-    // A project's backups include its anonymous volumes. In other stacks, each backup names them.
-    var isCovered =
-        VolumeLocator.volumesOf(spec.getTaskTemplate()).contains(mount.getSource())
-            || (mount.getSource().isEmpty() && spec.containsLabels(Stacks.LABEL));
-    return isCovered ? "" : "an anonymous volume";
+    var unnamed =
+        "service %s mounts no named volume, so its backups hold only anonymous volumes, if it has any"
+            .formatted(spec.getName());
+    return namesData(spec) ? conflicts.toList() : List.of(unnamed);
   }
 
   /// Returns the repository of that name, or the only repository if the name is empty.

@@ -8,6 +8,7 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.VolumeJobRules;
+import dev.skein.manager.volume.service.VolumeFinder;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
 import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.VolumeBackupStates;
@@ -209,44 +210,80 @@ final class RestorePlan {
       warnings.addAll(snapshots.warnings(snapshot));
     }
     var isCopy = !request.getAs().isEmpty();
-    var homes = homes(snapshot);
-    if (isCopy || homes.isEmpty()) {
-      var claims = isCopy ? List.<VolumeClaim>of() : snapshot.getClaimsList();
-      restoreUnclaimed(snapshot, isCopy ? request.getAs() : request.getName(), claims, given);
+    var name = isCopy ? request.getAs() : request.getName();
+    var claims = isCopy ? List.<VolumeClaim>of() : snapshot.getClaimsList();
+    var homes = isCopy ? List.<VolumeGroup>of() : homes(snapshot);
+    if (homes.isEmpty() && claims.isEmpty()) {
+      homes = VolumeFinder.findInUse(state, name);
+    }
+    if (homes.isEmpty()) {
+      restoreUnclaimed(snapshot, name, claims, given != null ? given : holder(name, claims));
       return;
     }
-    var home =
-        homes.stream()
-            .filter(
-                each -> homes.size() == 1 || (given != null && given.getId().equals(each.nodeId())))
-            .findFirst()
-            .orElseThrow(() ->
-                invalid("the snapshot's replicas are on several nodes: choose one with --to"));
-    var names = List.of(request.getName());
+    var home = chooseHome(homes, name, given);
+    var names = List.of(name);
     var source = state.node(home.nodeId());
     if (source == null || NodeStates.isDown(source)) {
       if (source != null && !request.getOverwrite()) {
         throw precondition(
             "node %s has volume %s, and is down. If it is lost, run \"skein volume restore --lost"
                 + " %s\", or add --overwrite for this volume alone",
-            NodeNames.of(source), request.getName(), NodeNames.of(source));
+            NodeNames.of(source), name, NodeNames.of(source));
+      }
+      if (isCopy && home.volumes().size() > 1) {
+        throw precondition(
+            "%s uses the volumes %s together, and their node is down: first run \"skein volume"
+                + " restore --lost %s\"",
+            replicas(home), String.join(", ", home.volumes()), name(home.nodeId()));
       }
       warnings.addAll(standby(home));
-      begin(home, given, snapshots.ofGroup(home, snapshot), home.volumes());
+      var chosen = isCopy ? List.of(snapshot) : snapshots.ofGroup(home, snapshot);
+      begin(home, given, chosen, home.volumes());
     } else if (given == null || given.equals(source)) {
-      restoreOn(
-          source,
-          snapshot,
-          request.getName(),
-          VolumeBackupStates.claimsOf(state, home, request.getName()));
+      var own = claims.isEmpty() ? claims : VolumeBackupStates.claimsOf(state, home, name);
+      restoreOn(source, snapshot, name, own);
     } else if (home.volumes().size() > 1) {
       throw precondition(
           "%s uses the volumes %s together: restore %s where it is, and move them afterwards",
-          replicas(home), String.join(", ", home.volumes()), request.getName());
+          replicas(home), String.join(", ", home.volumes()), name);
     } else {
-      requireOverwrite(source, request.getName());
+      requireOverwrite(source, name);
       begin(home, given, List.of(snapshot), names);
     }
+  }
+
+  private VolumeGroup chooseHome(List<VolumeGroup> homes, String name, @Nullable Node given)
+      throws Rejection {
+    return homes.stream()
+        .filter(each -> homes.size() == 1 || (given != null && given.getId().equals(each.nodeId())))
+        .findFirst()
+        .orElseThrow(() -> ambiguous(name, homes.stream().map(VolumeGroup::nodeId).toList()));
+  }
+
+  private Rejection ambiguous(String volume, List<String> nodeIds) {
+    return invalid(
+        "the nodes %s each have a volume %s: choose one with --to",
+        nodeIds.stream().map(this::name).sorted().collect(Collectors.joining(", ")), volume);
+  }
+
+  /// Returns the node of the volume that the name means, or null if the snapshot decides.
+  private @Nullable Node holder(String name, List<VolumeClaim> claims) throws Rejection {
+    List<String> nodeIds;
+    if (!request.getAs().isEmpty()) {
+      nodeIds =
+          inventories.byNode().entrySet().stream()
+              .filter(each -> VolumeFinder.stored(each.getValue(), name) != null)
+              .map(Map.Entry::getKey)
+              .toList();
+    } else if (claims.stream().allMatch(it -> state.serviceByName(it.getService()) == null)) {
+      nodeIds = VolumeFinder.findInUse(state, name).stream().map(VolumeGroup::nodeId).toList();
+    } else {
+      return null;
+    }
+    if (nodeIds.size() > 1) {
+      throw ambiguous(name, nodeIds);
+    }
+    return nodeIds.isEmpty() ? null : state.node(nodeIds.getFirst());
   }
 
   /// The groups that have the snapshot's volume for one of its replicas.

@@ -5,6 +5,7 @@ import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
+import dev.skein.manager.volume.admission.OmittedMounts;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.plan.VolumeJobRules;
@@ -262,12 +263,10 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
               .setId(id)
               .setBackupService(spec.getName());
       var job = new VolumeJobRules(state, now).begin(draft, group);
-      var uncovered =
-          VolumeBackupStates.users(state, group).stream()
-              .map(Service::getSpec)
-              .distinct()
-              .flatMap(it -> VolumeBackupRules.uncovered(it).stream());
-      return creating(List.of(job), List.of(), uncovered.toList());
+      for (var user : VolumeBackupStates.users(state, group)) {
+        OmittedMounts.checkManualBackup(state, user.getSpec());
+      }
+      return creating(List.of(job), List.of(), List.of());
     }
   }
 

@@ -15,10 +15,10 @@ import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.BackupSettings;
+import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeBackupConfig;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
@@ -30,6 +30,7 @@ import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.TreeSet;
@@ -47,6 +48,9 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
 
   /// The number of jobs that schedules leave room for, such as the restores of a lost node.
   private static final int JOBS_LEFT = 1_000;
+
+  /// A backup whose time has come.
+  private record Due(Service service, Node node, VolumeGroup group, Instant since) {}
 
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
@@ -72,9 +76,7 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
       return Plan.builder().build();
     }
     var backups = new VolumeBackupStates(state, now);
-    var rules = new VolumeJobRules(state, now);
-    var changes = new ArrayList<Change>();
-    var room = room(state);
+    var waiting = new ArrayList<Due>();
     var withOutside =
         VolumeBackupStates.nodesWithOutside(
             state, names.stream().flatMap(name -> Stream.ofNullable(state.serviceByName(name))));
@@ -94,14 +96,35 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
         }
         if (now.isBefore(due)) {
           wakes.add(new Wakeup(new DirtyKey.OfService(service.getId()), due));
-        } else if (changes.size() >= room || mustWait(state, node, group, due, now)) {
-          wakes.add(new Wakeup(new DirtyKey.OfService(service.getId()), now.plus(RETRY)));
         } else {
-          changes.add(ChangeSets.create(Kinds.VOLUME_JOB, job(state, rules, service, group, now)));
+          waiting.add(new Due(service, node, group, due));
         }
       }
     }
-    return new Plan(changes, wakes);
+    return new Plan(begin(state, waiting, now, wakes), wakes);
+  }
+
+  /// Begins the backups that have waited longest first, so that the members of a cluster take turns
+  /// even if their backups outlast the schedule's interval.
+  private List<Change> begin(ClusterState state, List<Due> all, Instant now, List<Wakeup> wakes) {
+    var rules = new VolumeJobRules(state, now);
+    var freezes = new MemberFreezes(state);
+    var changes = new ArrayList<Change>();
+    var room = room(state);
+    for (var due : all.stream().sorted(Comparator.comparing(Due::since)).toList()) {
+      var consistency = BackupSettings.consistency(due.service.getSpec().getVolumeBackup());
+      if (changes.size() >= room
+          || mustWait(state, due.node, due.group, due.since, now)
+          || (consistency != BackupConsistency.BACKUP_CONSISTENCY_COMMAND
+              && freezes.mustWait(due.group, due.since, now))) {
+        wakes.add(new Wakeup(new DirtyKey.OfService(due.service.getId()), now.plus(RETRY)));
+      } else {
+        var job = job(state, rules, due.service, due.group, now);
+        freezes.add(job);
+        changes.add(ChangeSets.create(Kinds.VOLUME_JOB, job));
+      }
+    }
+    return changes;
   }
 
   /// Returns how many more jobs the leader may begin for schedules and standbys.
@@ -154,8 +177,8 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
     var settings =
         users.stream()
             .map(Service::getSpec)
-            .filter(ServiceSpec::hasVolumeBackup)
-            .map(ServiceSpec::getVolumeBackup);
+            .filter(BackupSettings::isSet)
+            .map(BackupSettings::withoutExclusions);
     if (settings.distinct().count() > 1) {
       // One service's retention must not delete snapshots that another service keeps.
       job.getBackupBuilder().clearKeepLast().clearKeepDaily().clearKeepWeekly().clearKeepMonthly();

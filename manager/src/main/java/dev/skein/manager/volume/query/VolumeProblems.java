@@ -151,7 +151,10 @@ public record VolumeProblems(ClusterState state, Instant now) {
         || state.tasksOfService(service.getId()).stream().noneMatch(TaskStates::isRunning)) {
       return List.of();
     }
-    return OutsideMount.of(service.getSpec()).stream().filter(mount -> !isCovered(mount)).toList();
+    return OutsideMount.of(service.getSpec()).stream()
+        .filter(mount ->
+            !OutsideMount.isExcluded(service.getSpec(), mount.target()) && !isCovered(mount))
+        .toList();
   }
 
   /// One of the services that share the files is enough.

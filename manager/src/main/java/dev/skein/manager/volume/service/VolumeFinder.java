@@ -10,8 +10,11 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.StoredVolume;
+import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeInventory;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
@@ -24,7 +27,8 @@ public record VolumeFinder(VolumeQueries questions) {
   /// The timeout for an inventory without measurements, well below the deadline of a call.
   static final Duration PATIENCE = Duration.ofSeconds(5);
 
-  /// Returns the only member that has the volume. That node may be down.
+  /// Returns the only member that has the volume, or else the only one on which it is in use. That
+  /// node may be down.
   ///
   /// @param nodeRef the node that the user has named, or empty
   /// @param flag with which the user can name one
@@ -58,6 +62,10 @@ public record VolumeFinder(VolumeQueries questions) {
         holders.add(node);
       }
     }
+    var used = findInUse(state, name).stream().map(VolumeGroup::nodeId).toList();
+    if (used.size() == 1 && holders.stream().anyMatch(node -> used.contains(node.getId()))) {
+      holders.removeIf(node -> !used.contains(node.getId()));
+    }
     if (holders.size() > 1) {
       var names = holders.stream().map(NodeNames::of).sorted().toList();
       throw invalid(
@@ -80,6 +88,22 @@ public record VolumeFinder(VolumeQueries questions) {
         name,
         nodeRef.isEmpty() ? "any node" : "node " + nodeRef,
         found.problems().values().stream().findFirst().map(why -> " (" + why + ")").orElse(""));
+  }
+
+  /// Returns the volume's groups on the nodes where a service uses it, even a stopped one.
+  public static List<VolumeGroup> findInUse(ClusterState state, String name) {
+    return VolumeClaimHolders.of(state).stream()
+        .map(node -> VolumeGroup.of(state, node.getId(), name))
+        .filter(group ->
+            group.tasks().stream().anyMatch(TaskStates::wantsToRun)
+                || group.claims().stream().anyMatch(claim -> isMounted(state, claim)))
+        .toList();
+  }
+
+  /// Claims outlive their services and their mounts.
+  private static boolean isMounted(ClusterState state, VolumeClaim claim) {
+    var service = state.serviceByName(claim.getService());
+    return service != null && VolumeLocator.mounts(service, claim.getVolume());
   }
 
   private static boolean claims(ClusterState state, Node node, String name) {

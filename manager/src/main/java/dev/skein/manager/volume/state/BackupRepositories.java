@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.state;
 
+import dev.skein.model.volume.BackupSettings;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;
@@ -24,7 +25,7 @@ public final class BackupRepositories {
   /// repository, or else the cluster's only one. The choice is stored, so that adding a second
   /// repository changes nothing.
   public static ServiceSpec filled(ClusterState state, ServiceSpec before, ServiceSpec spec) {
-    if (!spec.hasVolumeBackup() || !spec.getVolumeBackup().getRepository().isEmpty()) {
+    if (!BackupSettings.isSet(spec) || !spec.getVolumeBackup().getRepository().isEmpty()) {
       return spec;
     }
     var name = before.getVolumeBackup().getRepository();

@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.state;
 
+import dev.skein.model.volume.BackupSettings;
 import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.MountType;
@@ -9,6 +10,7 @@ import dev.skein.state.ClusterState;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// A mount through which a service writes data outside its node's volumes. A backup covers it only
 /// if the service's setting includes its target. Pure.
@@ -49,6 +51,14 @@ public record OutsideMount(String target, String source, String path) {
 
   public static boolean isIncluded(ServiceSpec spec, String target) {
     return spec.getVolumeBackup().getIncludeList().stream()
+        .anyMatch(each -> normalized(each).equals(normalized(target)));
+  }
+
+  /// Whether the user has declared that backups and checkpoints may omit the target.
+  public static boolean isExcluded(ServiceSpec spec, String target) {
+    return Stream.concat(
+            spec.getVolumeBackup().getExcludeList().stream(),
+            BackupSettings.excludedByLabel(spec).stream())
         .anyMatch(each -> normalized(each).equals(normalized(target)));
   }
 

@@ -3,6 +3,7 @@ package dev.skein.manager.volume.state;
 import com.google.protobuf.Timestamp;
 import dev.skein.common.time.Times;
 import dev.skein.manager.service.cron.CronSchedule;
+import dev.skein.model.volume.BackupSettings;
 import dev.skein.proto.v1.Schedule;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -272,7 +273,7 @@ public final class VolumeBackupStates {
   /// else the first with a setting. Null if none has one.
   public static @Nullable Service backupService(ClusterState state, VolumeGroup group) {
     return users(state, group).stream()
-        .filter(service -> service.getSpec().hasVolumeBackup())
+        .filter(service -> BackupSettings.isSet(service.getSpec()))
         .min(
             Comparator.comparing((Service it) -> cron(it) == null)
                 .thenComparing(it -> it.getSpec().getName()))
@@ -319,7 +320,7 @@ public final class VolumeBackupStates {
         Objects.requireNonNullElse(state.service(task.getServiceId()), Service.getDefaultInstance())
             .getSpec();
     var replica = spec.getName() + "." + task.getSlot();
-    return spec.hasVolumeBackup()
+    return BackupSettings.isSet(spec)
         || state.objects(Kinds.VOLUME_JOB).values().stream()
             .filter(job -> job.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP)
             .filter(job -> job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE)

@@ -138,6 +138,48 @@ class RestorePlanTest {
   }
 
   @Test
+  void theNameOfACopyMeansTheVolumeInUse() throws Exception {
+    world.create(stateful("shop", "shop_db")).work();
+    backUp("z", "shop_db", "cluster");
+    disk("a", "staging_db", "spare");
+    world.create(stateful("staging", "staging_db")).work();
+    disk("z", "shop_db", "staging_db");
+    assertThat(world.slot("staging", 1).getNodeId()).isEqualTo("a");
+
+    refused("name: 'shop_db' as: 'staging_db'", "node a has the volume staging_db");
+    assertThat(jobs("name: 'shop_db' as: 'staging_db' overwrite: true"))
+        .containsExactly("[shop_db@1] [staging_db] a>a [staging.1]");
+    refused("name: 'shop_db' as: 'staging_db' overwrite: true to: 'z'", "another volume named");
+    assertThat(jobs("name: 'shop_db' as: 'spare' overwrite: true"))
+        .containsExactly("[shop_db@1] [spare] a>a []");
+    disk("b", "spare");
+    refused("name: 'shop_db' as: 'spare' overwrite: true", "a, b each have a volume spare");
+
+    world.nodeState("a", NodeState.NODE_STATE_DOWN).work();
+    disks.remove("a");
+    assertThat(jobs("name: 'shop_db' as: 'staging_db' overwrite: true"))
+        .containsExactly("[shop_db@1] [staging_db] a>b [staging.1]");
+  }
+
+  @Test
+  void aSnapshotWithoutPresentReplicasDoesNotBypassTheVolumeInUse() throws Exception {
+    backUp("z", "data", "cluster");
+    disk("a", "data");
+    world.create(stateful("other", "files")).work().create(stateful("db", "data")).work();
+    var home = world.slot("db", 1).getNodeId();
+    disk("z", "data");
+    var elsewhere = home.equals("a") ? "z" : "a";
+    snapshots.set(0, snapshots.getFirst().toBuilder().setNode(elsewhere).build());
+    assertThat(jobs("name: 'data' overwrite: true"))
+        .containsExactly("[data@1] [data] %s>%s [db.1]".formatted(home, home));
+
+    var claim = VolumeClaim.newBuilder().setService("old").setVolume("data").addSlots(1);
+    snapshots.set(
+        0, snapshots.getFirst().toBuilder().addClaims(claim).addReplicas("old.1").build());
+    refused("name: 'data' overwrite: true", "give it to that replica with --as data");
+  }
+
+  @Test
   void oneOfAReplicasVolumesIsRestoredOnlyWhereTheOthersAre() throws Exception {
     world.create(stateful("db", "data", "log")).work();
     backUp("z", "data", "cluster");

@@ -23,11 +23,13 @@ import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.Workload;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
 import dev.skein.state.Kinds;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -242,5 +244,43 @@ class VolumeBackupPlannerTest {
         .isEqualTo(Map.of("share", "", "db.1-var-lib-pg", "/srv/pg"));
     finish();
     assertThat(attention()).isEmpty();
+  }
+
+  private List<String> runningBackups() {
+    return VolumeJobs.unfinished(world.state()).stream().map(job -> job.getVolumes(0)).toList();
+  }
+
+  @Test
+  void theMembersOfAClusterAreFrozenOneAtATimeAndTakeTurns() {
+    for (var name : List.of("a", "b")) {
+      var member = hourly(name, name + "{{.Task.Slot}}").setWorkloadGroup("kv");
+      world.create(member.setWorkload(Workload.WORKLOAD_CLUSTERED));
+    }
+    world.scale("a", 2).work().pass(ofHours(1));
+
+    var order = new ArrayList<String>();
+    for (var turn = 0; turn < 3; turn++) {
+      assertThat(runningBackups()).hasSize(1);
+      order.addAll(runningBackups());
+      // The backup takes so long that this member is due again.
+      world.pass(ofHours(1));
+      finish();
+      world.changeLeader().pass(Duration.ofSeconds(3));
+    }
+
+    assertThat(order).containsExactlyInAnyOrder("a1", "a2", "b1");
+  }
+
+  @Test
+  void aMissingMemberDelaysTheFreezeOfTheOthersButDoesNotPreventIt() {
+    var spec = hourly("kv", "kv{{.Task.Slot}}").setWorkload(Workload.WORKLOAD_CLUSTERED);
+    VolumeWorld.join(world, "y");
+    world.create(spec).scale("kv", 2).work();
+    world.nodeState(world.slot("kv", 2).getNodeId(), NodeState.NODE_STATE_DOWN).work();
+
+    world.pass(ofMinutes(65));
+    assertThat(runningBackups()).isEmpty();
+    world.pass(ofMinutes(6));
+    assertThat(runningBackups()).containsExactly("kv1");
   }
 }

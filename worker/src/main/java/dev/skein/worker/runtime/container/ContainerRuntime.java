@@ -38,6 +38,7 @@ import dev.skein.worker.runtime.oci.TaskMounts;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.volume.store.CopyUp;
 import dev.skein.worker.volume.store.StagedMounts;
+import dev.skein.worker.volume.store.VolumeRefill;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -356,6 +357,14 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
         whole, image, user, files, new TaskMounts(whole.id(), container, copyUp, mounted));
   }
 
+  /// Whether a container runs, or is about to.
+  public boolean runsOrStarts(String id) {
+    // In this order, because a start ends after its container is listed.
+    var isStarting = volumes.isStarting(id);
+    var task = tasks.get(id);
+    return isStarting || (task != null && task.runs());
+  }
+
   /// @param size the rows and columns of its terminal, or empty
   RunningTask start(PreparedContainer ready, StartResources given, List<Integer> size)
       throws RuntimeRejection, IOException {
@@ -371,6 +380,12 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
         var streams = new ContainerStreams()) {
       // Not sooner: the task that this one replaces writes to its volumes until it has stopped.
       for (var warning : ready.mounts.seed(ready.user.uid(), ready.user.gid())) {
+        log.say(warning);
+      }
+      var copyUp =
+          new CopyUp(volumes, ContainerUser.layers(ready.files), directory.work(), daemonId);
+      var refill = new VolumeRefill(copyUp, ready.image.snapshot(), this::runsOrStarts);
+      for (var warning : ready.mounts.refill(refill)) {
         log.say(warning);
       }
       ready.mounts.stage(staged);

@@ -15,6 +15,8 @@ import dev.skein.worker.volume.store.CopyUp;
 import dev.skein.worker.volume.store.FileSystemSource;
 import dev.skein.worker.volume.store.SeedImage;
 import dev.skein.worker.volume.store.StagedMounts;
+import dev.skein.worker.volume.store.VolumeInventory;
+import dev.skein.worker.volume.store.VolumeRefill;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -26,6 +28,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 
 /// The mounts of one container. runc makes them in the container's own mount namespace, so they end
 /// with it.
@@ -47,6 +50,8 @@ public final class TaskMounts {
 
   private final Map<MountSpec, Volume> acquired = new HashMap<>();
   private final List<Seeded> seeded = new ArrayList<>();
+
+  private final List<MountSpec> refilled = new ArrayList<>();
 
   private record Seeded(Volume volume, SeedImage seed, boolean readOnly) {}
 
@@ -81,7 +86,11 @@ public final class TaskMounts {
         var seed = SeedImage.of(options, image.id(), image.layers(), copyUp.scratch());
         seeded.add(new Seeded(volume, seed, mount.getReadOnly()));
       } else if (!options.getNoCopy() && options.getSubpath().isEmpty()) {
-        copyUp.fill(taskId, volume, mount.getTarget());
+        if (mount.getSource().isEmpty() && VolumeInventory.isOfReplica(volume)) {
+          refilled.add(mount);
+        } else {
+          copyUp.fill(taskId, volume, mount.getTarget());
+        }
       }
       acquired.put(mount, volume);
       volumes.put(mount, FileSystemSource.of(volume));
@@ -96,6 +105,31 @@ public final class TaskMounts {
     for (var each : seeded) {
       // A reader leaves the files to the service that writes them.
       each.seed.plant(store, each.volume, each.readOnly ? 0 : uid, gid).ifPresent(warnings::add);
+    }
+    return warnings;
+  }
+
+  /// Brings the image's files into the replica's anonymous volumes that nothing has written to.
+  ///
+  /// @return a warning for each volume that keeps the files of an earlier image
+  public List<String> refill(VolumeRefill refill) throws IOException {
+    var warnings = new ArrayList<String>();
+    for (var mount : refilled) {
+      var volume = Objects.requireNonNull(acquired.get(mount));
+      var target = mount.getTarget();
+      switch (refill.refill(taskId, volume, target)) {
+        case CURRENT -> {}
+        case OUTDATED ->
+            warnings.add(
+                "volume %s was written to, and hides the image's changed files at %s"
+                    .formatted(volume.getName(), target));
+        case IN_USE -> {
+          var substitute = store.acquireSubstitute(volume, taskId, target);
+          var _ = refill.refill(taskId, substitute, target);
+          acquired.put(mount, substitute);
+          volumes.put(mount, FileSystemSource.of(substitute));
+        }
+      }
     }
     return warnings;
   }

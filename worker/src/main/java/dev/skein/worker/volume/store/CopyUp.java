@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 /// @param scratch a directory of the task's own
 /// @param daemonId see [StagedMounts]
 public record CopyUp(VolumeStore store, List<Path> layers, Path scratch, String daemonId) {
-  private static final String NEXT = "_data.next";
+  static final String NEXT = "_data.next";
 
   /// Fills the volume if it is empty. The task must be one of its users.
   public void fill(String taskId, Volume volume, String target) throws IOException {
@@ -47,7 +47,7 @@ public record CopyUp(VolumeStore store, List<Path> layers, Path scratch, String 
       throws IOException {
     try (var home = store.roots().open(name);
         var data = store.roots().openData(name)) {
-      discardNext(home);
+      discard(home, NEXT);
       if (!isEmpty(data.path())) {
         return;
       }
@@ -67,14 +67,14 @@ public record CopyUp(VolumeStore store, List<Path> layers, Path scratch, String 
         var stat = next.stat();
         data.setAccess(stat.uid(), stat.gid(), stat.mode() & 07777);
       } finally {
-        discardNext(home);
+        discard(home, NEXT);
       }
     }
   }
 
-  private static void discardNext(PathHandle home) throws IOException {
-    if (FileStatus.find(home, NEXT) != null) {
-      VolumeStore.erase(home, NEXT, "cannot remove an unfinished copy of the image's files");
+  static void discard(PathHandle home, String copy) throws IOException {
+    if (FileStatus.find(home, copy) != null) {
+      VolumeStore.erase(home, copy, "cannot remove a copy of the image's files");
     }
   }
 
@@ -88,7 +88,12 @@ public record CopyUp(VolumeStore store, List<Path> layers, Path scratch, String 
       if (isEmpty(to.path())) {
         // The image's links must not pass for an admin's.
         store.hostPaths().beginWriting(taskId, to);
+        var before = to.stat();
         copy(taskId, target, to);
+        // A user's directory on the host stays theirs.
+        if (source.type().equals("bind") && before.uid() != 0) {
+          to.setAccess(before.uid(), before.gid(), before.mode() & 07777);
+        }
       }
     }
   }
@@ -100,7 +105,7 @@ public record CopyUp(VolumeStore store, List<Path> layers, Path scratch, String 
   }
 
   /// Copies the image's directory. Returns false if the image has no such directory.
-  private boolean copy(String taskId, String target, PathHandle to) throws IOException {
+  boolean copy(String taskId, String target, PathHandle to) throws IOException {
     var failure =
         "cannot copy the image's " + target + " into its volume (volume-nocopy skips that)";
     try (var image = NamespaceMount.ofLayers(layers, scratch);
@@ -120,6 +125,17 @@ public record CopyUp(VolumeStore store, List<Path> layers, Path scratch, String 
             failure, List.of("cp", "-aT", source.path() + "/.", destination.path() + "/."));
       }
       return true;
+    }
+  }
+
+  ImageFiles readImageFiles(String target) throws IOException {
+    if (new LayerStack(layers).find(target).isEmpty()) {
+      return ImageFiles.NONE;
+    }
+    try (var image = NamespaceMount.ofLayers(layers, scratch);
+        var root = PathHandle.open(image.root());
+        var from = directory(root, target)) {
+      return from == null ? ImageFiles.NONE : ImageFiles.read(from.path());
     }
   }
 

@@ -12,6 +12,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -28,7 +30,7 @@ public final class VolumeInventory {
 
   private static final String FILLED = "filled";
 
-  /// The most entries of an anonymous volume that are examined.
+  /// The most entries of an anonymous volume that are examined, beyond those of its image.
   static final int ENTRIES_MAX = 2_000;
 
   /// The files that a task writes below these targets are not worth waiting for.
@@ -63,6 +65,27 @@ public final class VolumeInventory {
     }
     // In this order, one of the checks notices a disk that was mounted during the listing.
     return names.setIncomplete(store.lacksDisk() || hasOthers(store, Set.copyOf(found))).build();
+  }
+
+  /// Lists the anonymous volumes that hide files which have changed in their replicas' images.
+  public static List<String> outdated(VolumeStore store) throws IOException {
+    var names = new ArrayList<String>();
+    for (var name : store.names()) {
+      try {
+        var record = AnonymousVolumes.isName(name) ? FillRecord.read(store.get(name)) : null;
+        if (record != null && record.isOutdated()) {
+          names.add(name);
+        }
+      } catch (IOException e) {
+        LOG.debug("volume {} can't be read", name, e);
+      }
+    }
+    return names;
+  }
+
+  /// Whether a volume is one that a replica's task got for an anonymous mount.
+  public static boolean isOfReplica(Volume volume) {
+    return volume.containsLabels(TARGET);
   }
 
   /// Whether another entry may hold data: a volume whose description is missing or unreadable, or
@@ -113,13 +136,20 @@ public final class VolumeInventory {
     VolumeStore.writeMark(data.resolveSibling(FILLED), "");
   }
 
-  /// The files that came from the image keep their mtimes, which lie before the volume's creation.
-  /// A task may unpack files with such mtimes too, but those are born later. A volume that is too
-  /// large to be examined counts as written.
+  /// When [#markFilled] was last called; `Instant.MIN` if never.
+  static Instant filledAt(Path data) throws IOException {
+    var mark = data.resolveSibling(FILLED);
+    return Files.exists(mark) ? Files.getLastModifiedTime(mark).toInstant() : Instant.MIN;
+  }
+
+  /// The files that came from the image keep their mtimes, which lie before the volume's creation
+  /// or refill. A task may unpack files with such mtimes too, but those are born later. A volume
+  /// that has grown too large to be examined counts as written.
   private static boolean isWritten(Volume volume) throws IOException {
-    var created = Times.instant(volume.getCreatedAt());
-    var mark = Path.of(volume.getMountpoint()).resolveSibling(FILLED);
-    var filled = Files.exists(mark) ? Files.getLastModifiedTime(mark).toInstant() : Instant.MIN;
+    var record = FillRecord.read(volume);
+    var copied = record == null ? 0 : record.entries();
+    var filled = filledAt(Path.of(volume.getMountpoint()));
+    var created = copied > 0 ? filled : Times.instant(volume.getCreatedAt());
     Predicate<BasicFileAttributes> isData =
         file ->
             file.isRegularFile()
@@ -127,8 +157,10 @@ public final class VolumeInventory {
                 && (file.lastModifiedTime().toInstant().isAfter(created)
                     || file.creationTime().toInstant().isAfter(filled));
     var seen = new AtomicInteger();
+    var limit = copied + ENTRIES_MAX;
     return !TreeWalk.walk(
-        Path.of(volume.getMountpoint()),
-        (_, file) -> seen.incrementAndGet() < ENTRIES_MAX && !isData.test(file));
+            Path.of(volume.getMountpoint()),
+            (_, file) -> seen.incrementAndGet() < limit && !isData.test(file))
+        && (seen.get() < limit || !FillRecord.isUnwritten(volume));
   }
 }

@@ -15,6 +15,7 @@ import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.Volume;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -26,7 +27,9 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.time.Instant;
 import java.time.InstantSource;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -43,6 +46,7 @@ import org.jspecify.annotations.Nullable;
 /// | `volume` | its description; written last and removed last |
 /// | `_data/` | its content, unless driver options name another place |
 /// | `seed` | which files a [SeedImage] has put there, if any |
+/// | `fill.json` | the [FillRecord] of a replica's anonymous volume |
 /// | `users/` | a file for each task that has it, running or ended |
 /// | `seal` | while a job keeps everybody from it; see [VolumeGuard] |
 ///
@@ -259,12 +263,45 @@ public final class VolumeStore {
         () -> {
           // The marks go first, so that nothing deletes the volume after a crash between the steps.
           var volume = get(own).toBuilder().removeLabels(ANONYMOUS);
-          VolumeInventory.markFilled(Path.of(volume.getMountpoint()));
+          var data = Path.of(volume.getMountpoint());
+          if (VolumeInventory.filledAt(data).equals(Instant.MIN)) {
+            VolumeInventory.markFilled(data);
+          }
           write(volume.putLabels(VolumeInventory.TARGET, target).build());
           noteUser(own, taskId, "");
           held().computeIfAbsent(taskId, _ -> ConcurrentHashMap.newKeySet()).add(kept);
           return Files.move(root.resolve(own), root.resolve(kept));
         });
+  }
+
+  /// Gives a task a volume in place of its replica's, until it can [hand that on][#handOn].
+  public Volume acquireSubstitute(Volume kept, String taskId, String target) throws IOException {
+    var request = CreateVolumeRequest.newBuilder().putAllLabels(kept.getLabelsMap());
+    request.setName(name("", taskId, target)).putLabels(ANONYMOUS, "");
+    var substitute = acquire(request.build(), taskId, target);
+    exclusively(kept.getName(), () -> release(kept.getName(), taskId));
+    held().getOrDefault(taskId, new HashSet<>()).remove(kept.getName());
+    return substitute;
+  }
+
+  /// Deletes a replica's unwritten volume if this task has a substitute, and no other needs it.
+  public void makeWayForSubstitute(
+      String taskId, String target, String replica, Predicate<String> isActive) throws IOException {
+    var kept = AnonymousVolumes.name(replica, target);
+    if (exists(name("", taskId, target))
+        && exists(kept)
+        && users(kept).stream().noneMatch(isActive)) {
+      busy.exclusively(
+          kept,
+          () -> {
+            if (guard.keeper(kept).isEmpty()
+                && users(kept).stream().noneMatch(isActive)
+                && isUnwritten(kept)) {
+              delete(root.resolve(kept));
+            }
+            return kept;
+          });
+    }
   }
 
   /// Ends the start of a container.
@@ -583,7 +620,8 @@ public final class VolumeStore {
     }
   }
 
-  /// Ends the use of volumes by the tasks that are `gone`, and removes their anonymous volumes.
+  /// Ends the use of volumes by the tasks that are `gone`. Removes their own anonymous volumes, and
+  /// those of their replicas that are unwritten.
   public void release(Predicate<String> gone) throws IOException {
     hostPaths().endWriting(gone);
     for (var entry : held().entrySet()) {
@@ -610,6 +648,16 @@ public final class VolumeStore {
     return held;
   }
 
+  /// Whether this is an anonymous volume of a replica that has only its image's files.
+  private boolean isUnwritten(String name) {
+    try {
+      var volume = get(name);
+      return VolumeInventory.isOfReplica(volume) && FillRecord.isUnwritten(volume);
+    } catch (IOException | UncheckedIOException _) {
+      return false;
+    }
+  }
+
   private boolean release(String name, String taskId) throws IOException {
     Path mark;
     try {
@@ -619,8 +667,8 @@ public final class VolumeStore {
       return false;
     }
     if (users(name).equals(List.of(taskId))
-        && Files.size(mark) > 0
-        && guard.keeper(name).isEmpty()) {
+        && guard.keeper(name).isEmpty()
+        && (Files.size(mark) > 0 || isUnwritten(name))) {
       delete(root.resolve(name));
       return true;
     }

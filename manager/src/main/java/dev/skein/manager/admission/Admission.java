@@ -22,6 +22,8 @@ import dev.skein.manager.service.protection.PendingSteps;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.admission.RepositoryAdmission;
 import dev.skein.manager.volume.admission.VolumeWarnings;
+import dev.skein.manager.volume.placement.ConstraintConflicts;
+import dev.skein.manager.volume.placement.DataRequests;
 import dev.skein.model.access.Principals;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ChangeSet;
@@ -30,6 +32,7 @@ import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.Object;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RemoveServiceRequest;
+import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
@@ -117,7 +120,13 @@ public final class Admission {
   ///
   /// @throws Rejection if the mutation is not allowed
   public AdmissionResult admit(ClusterState state, Mutation mutation) throws Rejection {
-    var admitted = validate(state, mutation);
+    var admitted =
+        validate(
+            state,
+            mutation instanceof Mutation.UpdateService(var asked, var dropped, var now)
+                    && !asked.getRollback()
+                ? new Mutation.UpdateService(DataRequests.withLabels(state, asked), dropped, now)
+                : mutation);
     if (admitted.changes().isEmpty() || mutation.isReviewed()) {
       return admitted;
     }
@@ -127,10 +136,18 @@ public final class Admission {
     var bringsSpec =
         mutation instanceof Mutation.CreateService
             || (mutation instanceof Mutation.UpdateService(var request, _, _)
-                && !request.getRollback());
+                && !request.getRollback()
+                && !onlyAbandons(request));
     var updated = bringsSpec ? state.service(admitted.id()) : null;
     if (updated != null) {
       PendingSteps.check(updated, after);
+    }
+    switch (mutation) {
+      case Mutation.UpdateService update when bringsSpec ->
+          ConstraintConflicts.requireNoNew(state, after, update.now());
+      case Mutation.UpdateNode update ->
+          ConstraintConflicts.requireNoNew(state, after, update.now());
+      default -> {}
     }
     var losses =
         bringsSpec
@@ -176,8 +193,11 @@ public final class Admission {
     return switch (mutation) {
       case Mutation.CreateService(var request, var id, var now) ->
           ServiceAdmission.create(state, request, id, now);
+      case Mutation.UpdateService(var request, _, _) when onlyAbandons(request) ->
+          DataRequests.abandon(state, request);
       case Mutation.UpdateService(var request, var dropped, var now) ->
-          ServiceAdmission.update(state, request, dropped, now);
+          DataRequests.addTo(
+              ServiceAdmission.update(state, request, dropped, now), state, request, now);
       case Mutation.Autoscale decided -> ServiceAdmission.autoscale(state, decided);
       case Mutation.WithRules own -> own.decide(state);
       case Mutation.RemoveService(var request) -> removeService(state, request);
@@ -191,6 +211,10 @@ public final class Admission {
       case Mutation.RemoveObject(var request) ->
           rules(request.getKindValue()).remove(state, request.getRef());
     };
+  }
+
+  private static boolean onlyAbandons(UpdateServiceRequest request) {
+    return request.getAbandonSlotsCount() > 0 && !request.hasSpec();
   }
 
   private static AdmissionResult removeService(ClusterState state, RemoveServiceRequest request)

@@ -14,6 +14,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.ExtensionFields;
 import dev.skein.manager.volume.admission.MountWarnings;
 import dev.skein.manager.volume.admission.VolumeWarnings;
+import dev.skein.manager.volume.placement.ConstraintConflicts;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
@@ -57,8 +58,15 @@ record NodeAdmission(Supplier<List<PeerStatus>> peers) {
       checkDemotion(state, node);
     }
     var updated = updated(node, spec, now);
-    return AdmissionResult.of(node.getId(), ChangeSets.update(updated))
-        .with(drainWarnings(state, node, updated, now));
+    var admitted =
+        AdmissionResult.of(node.getId(), ChangeSets.update(updated))
+            .with(drainWarnings(state, node, updated, now));
+    var changesPlacement =
+        spec.getRole() != node.getSpec().getRole()
+            || !spec.getLabelsMap().equals(node.getSpec().getLabelsMap());
+    return spec.getMoveVolumes() && changesPlacement
+        ? ConstraintConflicts.addMoves(admitted, state, now)
+        : admitted;
   }
 
   /// Names the replicas that a drain without moves stops until the node is active again.

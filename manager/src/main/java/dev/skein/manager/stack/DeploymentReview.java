@@ -5,6 +5,7 @@ import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.placement.ConstraintConflicts;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DeployStackResponse;
@@ -46,6 +47,9 @@ final class DeploymentReview {
       restorePorts(running, after);
     }
     var isRollback = Stacks.latest(stack).getRestores() > 0;
+    if (!isRollback) {
+      ConstraintConflicts.requireNoNew(before, after.state(), deployed.now());
+    }
     var pruned = isRollback ? List.<String>of() : Stacks.latest(stack).getRemovalsList();
     var found =
         ChangeReview.needingConsent(

@@ -13,6 +13,7 @@ import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.NameAuthors;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.admission.VmImageRules;
+import dev.skein.manager.volume.placement.DataRequests;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
@@ -255,13 +256,7 @@ final class ServiceDeployStep {
                     CreateServiceRequest.newBuilder().setSpec(spec).setRegistryAuth(auth).build(),
                     id,
                     trial.now())
-                : new Mutation.UpdateService(
-                    UpdateServiceRequest.newBuilder()
-                        .setRef(stored.getId())
-                        .setSpec(spec)
-                        .setRegistryAuth(auth)
-                        .build(),
-                    trial.now()));
+                : new Mutation.UpdateService(updateOf(trial.state(), stored), trial.now()));
     var change = admitted.changes().getFirst();
     var service =
         (stored == null ? change.getCreate() : change.getUpdate()).getService().toBuilder();
@@ -280,7 +275,20 @@ final class ServiceDeployStep {
     var ofDeployers = NameAuthors.ofDeployers(state, Stacks.definition(state, revision));
     var marked = NameAuthors.recorded(state, marked(state, service), ofDeployers::contains);
     trial.apply(List.of(stored == null ? ChangeSets.create(marked) : ChangeSets.update(marked)));
+    if (admitted.changes().size() > 1) {
+      trial.apply(admitted.changes().subList(1, admitted.changes().size()));
+    }
     return admitted.warnings();
+  }
+
+  private UpdateServiceRequest updateOf(ClusterState state, Service stored) throws Rejection {
+    var update =
+        UpdateServiceRequest.newBuilder()
+            .setRef(stored.getId())
+            .setSpec(spec)
+            .setRegistryAuth(auth)
+            .build();
+    return revision.getRestores() > 0 ? update : DataRequests.withLabels(state, update);
   }
 
   static void requireExternals(ClusterState state, ServiceSpec spec) throws Rejection {

@@ -7,6 +7,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.BackupRepositories;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.route.Routes;
 import dev.skein.model.service.Defaults;
@@ -60,6 +61,9 @@ public final class DeployerRights {
     var conflicts = new CrossStackConflicts(tenant);
     for (var change : changes) {
       var object = change.hasCreate() ? change.getCreate() : change.getUpdate();
+      if (change.getCreate().getVolumeJob().getOrigin().equals(VolumeJobs.CONSTRAINT_ORIGIN)) {
+        throw Rejection.forbidden("only an admin may move volumes to another node");
+      }
       var kind =
           change.hasRemove() ? Kinds.of(change.getRemove().getKindValue()) : Kinds.of(object);
       if (kind != null && (Stacks.KINDS.contains(kind) || kind.equals(Kinds.IMAGE))) {

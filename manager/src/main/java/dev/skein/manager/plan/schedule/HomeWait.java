@@ -11,6 +11,7 @@ import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.model.volume.StandbyText;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import java.util.List;
@@ -34,35 +35,41 @@ record HomeWait(ClusterState state, Task task, VolumeLocator.Home home) {
     var volume = volume();
     var isRemoved = state.node(node.getId()) == null;
     var heir = VolumeClaimHolders.heir(state, node);
-    var violated = heir == null ? "" : requirements.violated(heir);
+    var violated = requirements.violated(node);
+    var abandon = home.abandonAdvice(task.getSlot());
     var failover = heir == null ? failoverAdvice(node, volume) : null;
     if (failover != null) {
       return failover;
-    } else if (heir != null && !violated.isEmpty()) {
-      return " (its machine joined again as node %s, which does not satisfy %s)"
-          .formatted(heir.getId(), violated);
     } else if (heir == null
         && NodeStates.isDown(node)
         && VolumeBackupStates.isBackedUp(state, task)) {
-      return " (%s); if it is lost, \"skein volume restore --lost %s\" %s"
+      return " (%s); if it is lost, \"skein volume restore --lost %s\" %s, and %s"
           .formatted(
               isRemoved ? "the node was removed" : "1 node not ready",
               NodeNames.of(node),
               NodePaths.isPath(volume)
                   ? "says what its backups have"
-                  : "restores the latest backup");
+                  : "restores the latest backup",
+              abandon);
     } else if (isRemoved) {
-      return " (the node was removed: join its machine again with its volumes, or start"
-          + " without the data with --volume-roaming)";
+      return " (the node was removed); join its machine again with its volumes, or " + abandon;
+    } else if (NodeStates.isDown(node)) {
+      return " (1 node not ready); if it is lost, " + abandon;
+    } else if (!violated.isEmpty() && !home.isMoving(state, task.getSlot())) {
+      return " (the node violates the constraint '%s'); %s"
+          .formatted(violated, home.exclusionAdvice(state, task.getSlot()));
     } else if (home.isOccupied(task, state)) {
       return " (the task before it is still stopping)";
     } else if (NodeRequirements.isDrained(node)
-        && !NodeStates.isDown(node)
         && !NodePaths.isPath(volume)
         && !VolumeJobs.shelters(state, node, task)
         && !VolumeJobs.drainMoves(state, node, List.of(volume))) {
       return " (1 node not available for new tasks); \"skein node update --move-volumes %s\" moves the volume"
           .formatted(NodeNames.of(node));
+    } else if (NodePaths.isPath(volume)
+        && node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN) {
+      return " (1 node not available for new tasks); \"skein node update --availability active %s\" ends the drain, and %s"
+          .formatted(NodeNames.of(node), abandon);
     }
     return null;
   }

@@ -110,10 +110,10 @@ public final class PlacementReasons {
       case OUTDATED -> "its program would ignore settings of the service: update skein there";
       case VOLUME ->
           !NodePaths.of(requirements.task()).isEmpty() && requirements.volumes().isEmpty()
-              ? "the replica's data is on another node; --volume-roaming lets it start without"
-                  + " that data, or with a path that all nodes share"
+              ? "the replica's data is on another node; \"skein volume abandon\" lets it start"
+                  + " without that data"
               : "the replica's volume is on another node; \"skein volume move\" brings it here, and"
-                  + " --volume-roaming lets the replica start without its data";
+                  + " \"skein volume abandon\" lets the replica start without its data";
       case SHARED_VOLUME ->
           "the services that share its volume need another node; --volume-roaming lets it start"
               + " here without their files";

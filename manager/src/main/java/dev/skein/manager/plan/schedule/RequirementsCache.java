@@ -2,6 +2,7 @@ package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.TaskChangeRules;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.proto.v1.Node;
@@ -22,6 +23,7 @@ public final class RequirementsCache {
   private final SpecRevision current;
   private final Map<Long, NodeRequirements> requirements = new HashMap<>();
   private final Map<Long, Boolean> sameContent = new HashMap<>();
+  private final Map<Long, Map<Integer, VolumeLocator.Home>> homes = new HashMap<>();
 
   public RequirementsCache(Service service) {
     this.service = service;
@@ -87,6 +89,20 @@ public final class RequirementsCache {
             && isSameContent(task)
             && !Mode.of(service.getSpec()).isPerNode();
     return !isMovedByUpdate && requirementsOf(task).evicts(node);
+  }
+
+  /// Whether the task stays on a node that its constraints exclude, because its data is there.
+  public boolean staysWithData(ClusterState state, Task task, Node node) {
+    if (NodeRequirements.isDrained(node) || requirementsOf(task).constraintsHold(node)) {
+      return false;
+    }
+    var revision = of(task);
+    var home =
+        homes
+            .computeIfAbsent(
+                revision.getVersion(), _ -> VolumeLocator.of(state, service, revision.getTask()))
+            .get(task.getSlot());
+    return home != null && home.node().getId().equals(node.getId());
   }
 
   /// Whether an update stops the task even if no node can take a successor: a global service no

@@ -306,10 +306,18 @@ public final class SuccessorTrial {
             .get(task.getSlot());
     if (home != null) {
       var volume = NodePaths.describe(home.volume(state, task.getSlot()));
+      var violated = asked.violated(home.node());
+      var detail =
+          home.isMoving(state, task.getSlot())
+              ? ", until its move ends"
+              : violated.isEmpty() || VolumeJobs.isLost(state, home.node().getId())
+                  ? ""
+                  : " but violates the constraint '%s'; %s"
+                      .formatted(violated, home.exclusionAdvice(state, task.getSlot()));
       return only(
           home.node().getId(),
-          "it can run only on node %s, which has its %s"
-              .formatted(NodeNames.of(home.node()), volume));
+          "it can run only on node %s, which has its %s%s"
+              .formatted(NodeNames.of(home.node()), volume, detail));
     }
     if (!task.getNodeId().isEmpty()) {
       return only(task.getNodeId(), FilterCounts.NO_NODE);

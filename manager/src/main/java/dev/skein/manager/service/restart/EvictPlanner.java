@@ -48,6 +48,8 @@ import org.jspecify.annotations.Nullable;
 /// start-first if its updates are; the others stay until those run elsewhere. After the drain's
 /// deadline, or when the node's host shuts down, all remaining tasks go at once.
 ///
+/// Data outranks constraints: a replica that is pinned to an excluded node keeps running there.
+///
 /// Tasks of jobs and of global services ignore the budget: jobs serve no clients, and global
 /// services have no other place. A drain first gives a job's started task its stop grace period to
 /// finish. It gets no signal meanwhile, because a program may exit with code 0 on the stop signal
@@ -164,7 +166,10 @@ public final class EvictPlanner implements Planner {
           continue;
         }
         var deadline = deadline(node, service);
-        if (awaitsItsVolumes(task, node, service) || migrates(task, node)) {
+        if (service.staysWithData(state, task, node)) {
+          // A change of the service may release the replica from its data.
+          hold(slot);
+        } else if (awaitsItsVolumes(task, node, service) || migrates(task, node)) {
           awaiting.add(slot);
           plan.wake(
               new DirtyKey.OfSlot(slot), now.isBefore(deadline) ? deadline : now.plus(LOOK_AGAIN));

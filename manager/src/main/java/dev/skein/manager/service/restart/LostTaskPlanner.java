@@ -13,6 +13,7 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.volume.state.AbandonedVolumes;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.cluster.WatchedTime;
@@ -234,7 +235,10 @@ public final class LostTaskPlanner implements Planner {
           || !DisruptionBudget.isAvailable(task, state)) {
         return;
       }
-      var mustLeave = new RequirementsCache(service).evicts(task, node) || isUnsteady(node);
+      var revisions = new RequirementsCache(service);
+      var mustLeave =
+          (revisions.evicts(task, node) && !revisions.staysWithData(state, task, node))
+              || isUnsteady(node);
       var isHopeless =
           TaskStates.isTerminal(successor.getStatus().getState())
               || SlotHistory.isLost(successor, state);
@@ -273,6 +277,11 @@ public final class LostTaskPlanner implements Planner {
   private static boolean mayGoOn(ClusterState state, Task task, Task successor) {
     var service = state.service(task.getServiceId());
     if (service == null || !ServiceStates.getsTasks(service) || task.getVolumesMoved()) {
+      return false;
+    }
+    // A successor that was allowed to start without the data may have written already.
+    if (AbandonedVolumes.find(service, task.getSlot()).getPending()
+        && !SlotHistory.wasNeverAssigned(successor)) {
       return false;
     }
     var home =

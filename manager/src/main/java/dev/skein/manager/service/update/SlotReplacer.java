@@ -263,7 +263,9 @@ final class SlotReplacer {
     return successors.order(Reason.UPDATE, service, last) != Order.START_FIRST
         && filling.stream().anyMatch(TaskStates::isLive)
         && !Slot.of(last).isNowhere()
-        && (node == null || !revisions.isExcluded(last, node));
+        && (node == null
+            || !revisions.isExcluded(last, node)
+            || revisions.staysWithData(state, last, node));
   }
 
   private SuccessorTrial.Result find(SlotHistory history, long specVersion) {

@@ -21,6 +21,7 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.manager.service.successor.Successors;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.route.Routes;
@@ -202,7 +203,8 @@ public final class UpdatePlanner implements Planner {
         if (obstacles.isFinal()
             || (!obstacles.equals(SlotReplacer.Obstacles.NONE)
                 && !MemberTurns.followsAnother(state, service)
-                && isStalled(slots, rollout, since))) {
+                && isStalled(slots, rollout, since)
+                && !VolumeJobs.isMovingForConstraints(state, service))) {
           stuck.remove(service.getId());
           giveUp(service, rollout, obstacles, failed.size(), slots.slotCount());
           return;

@@ -2,10 +2,11 @@ package dev.skein.manager.volume.admission;
 
 import dev.skein.manager.access.owner.OwnerWarnings;
 import dev.skein.manager.mutation.AdmissionResult;
+import dev.skein.manager.plan.schedule.NodeRequirements;
+import dev.skein.manager.volume.state.AbandonedVolumes;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
+import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.service.Defaults;
-import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.VolumeClaim;
@@ -59,8 +60,8 @@ public final class VolumeWarnings {
       }
       for (var entry : new TreeMap<>(had).entrySet()) {
         var slot = entry.getKey();
-        if (mayRun(after, service, slot)) {
-          var warning = warning(name, slot, entry.getValue(), has.get(slot), before, after);
+        if (VolumeLocator.mayRun(after, service, slot)) {
+          var warning = warning(service, slot, entry.getValue(), has.get(slot), before, after);
           if (warning != null) {
             warnings.add(warning);
           }
@@ -68,14 +69,6 @@ public final class VolumeWarnings {
       }
     }
     return limited(warnings, "%d more replicas are parted from their volumes");
-  }
-
-  /// Scaling down may have left a slot whose number exceeds the number of replicas.
-  private static boolean mayRun(ClusterState state, Service service, int slot) {
-    return !Defaults.isReplicated(service.getSpec())
-        || slot <= Math.max(1, Defaults.replicas(service.getSpec()))
-        || service.getStoppedSlotsList().contains(slot)
-        || state.tasksOfSlot(service.getId(), slot).stream().anyMatch(TaskStates::wantsToRun);
   }
 
   /// Replaces the end of a long list by a sentence with its length.
@@ -90,18 +83,36 @@ public final class VolumeWarnings {
   }
 
   private static @Nullable String warning(
-      String service,
+      Service service,
       int slot,
       VolumeLocator.Home had,
       VolumeLocator.@Nullable Home has,
       ClusterState before,
       ClusterState after) {
     var id = had.node().getId();
-    var replica = service + "." + slot;
+    var name = service.getSpec().getName();
     var where = had.describe(before, slot);
     if (has == null) {
-      return "%s may now start without its data, which stays in the %s; only \"skein volume move\" takes data along"
-          .formatted(replica, where);
+      return AbandonedVolumes.isReleased(service, slot, had.node())
+          ? null
+          : "%s.%d may now start without its data, which stays in the %s"
+              .formatted(name, slot, where);
+    }
+    // Such a change is refused, unless it is a rollback or a creation, or the node is down.
+    var violated = NodeRequirements.of(service).violated(has.node());
+    var old = before.serviceByName(name);
+    if (!violated.isEmpty()
+        && !has.isMoving(after, slot)
+        && (old == null || NodeRequirements.of(old).constraintsHold(had.node()))) {
+      return "%s.%d has its data in the %s, and can't start there because of the constraint '%s'; %s"
+          .formatted(
+              name,
+              slot,
+              where,
+              violated,
+              VolumeJobs.isLost(after, id)
+                  ? "restore a backup, or " + has.abandonAdvice(slot)
+                  : has.exclusionAdvice(after, slot));
     }
     return before.node(id) != null
             && after.node(id) == null

@@ -225,15 +225,27 @@ public final class DrainMovePlanner implements Planner {
   /// copying.
   public static @Nullable Node target(
       ClusterState state, Node node, VolumeGroup group, MoveTargets targets, List<String> avoided) {
+    Predicate<Node> allowed = other -> !avoided.contains(other.getId());
+    var best = standbyTarget(state, group, targets, allowed);
+    return best == null && movesVolumes(node) ? targets.best(group, MOVE, allowed) : best;
+  }
+
+  /// Returns the best node to move a group to, or null.
+  public static @Nullable Node bestTarget(
+      ClusterState state, VolumeGroup group, MoveTargets targets) {
+    var best = standbyTarget(state, group, targets, _ -> true);
+    return best == null ? targets.best(group, MOVE, _ -> true) : best;
+  }
+
+  private static @Nullable Node standbyTarget(
+      ClusterState state, VolumeGroup group, MoveTargets targets, Predicate<Node> allowed) {
     var standbys =
-        VolumeStandbys.of(state, node.getId(), group.volumes()).stream()
+        VolumeStandbys.of(state, group.nodeId(), group.volumes()).stream()
             .filter(VolumeJob::hasRound)
             .map(VolumeJob::getTargetNodeId)
             .toList();
-    Predicate<Node> allowed = other -> !avoided.contains(other.getId());
-    var best =
-        targets.best(group, StandbyTargets.TYPE, allowed.and(it -> standbys.contains(it.getId())));
-    return best == null && movesVolumes(node) ? targets.best(group, MOVE, allowed) : best;
+    return targets.best(
+        group, StandbyTargets.TYPE, allowed.and(it -> standbys.contains(it.getId())));
   }
 
   /// Returns a move with the default settings, without its id.

@@ -15,6 +15,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
+import dev.skein.state.SpecRevisions;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
@@ -163,9 +164,8 @@ public final class MoveTargets {
         .orElse(null);
   }
 
-  /// A claim on a node that a constraint excludes ties nothing, so a replica that does not run now
-  /// would later start without its data. On a node without its LAN, or without the fencing that it
-  /// needs, it would never start.
+  /// A replica that does not run now would never start on a node that a constraint excludes, or
+  /// that lacks its LAN or the fencing that it needs.
   private @Nullable String exclusion(VolumeGroup group, Node node) {
     for (var claim : group.claims()) {
       var service = state.serviceByName(claim.getService());
@@ -193,7 +193,8 @@ public final class MoveTargets {
   private @Nullable String shortage(VolumeGroup group, Node node) {
     var added = new ArrayList<Task>();
     String refusal = null;
-    for (var task : replicas(group)) {
+    for (var replica : replicas(group)) {
+      var task = asOnTarget(replica, group);
       var reason = board.whyNot(node, task);
       if (reason != null) {
         refusal = "%s can't run there: %s".formatted(name(task), reason);
@@ -203,6 +204,18 @@ public final class MoveTargets {
     }
     added.forEach(task -> board.remove(task, node.getId()));
     return refusal;
+  }
+
+  /// If the current revision excludes the source, its update replaces the task after the move.
+  private Task asOnTarget(Task task, VolumeGroup group) {
+    var service = state.service(task.getServiceId());
+    var source = state.node(group.nodeId());
+    return service != null
+            && source != null
+            && !SpecRevisions.isCurrent(service, task)
+            && !NodeRequirements.of(service).constraintsHold(source)
+        ? task.toBuilder().setSpecVersion(service.getSpecVersion()).build()
+        : task;
   }
 
   /// Returns one task for each replica that is to run.
@@ -221,13 +234,16 @@ public final class MoveTargets {
   }
 
   /// The active node for the group that has the fewest tasks of its services, and then the fewest
-  /// tasks; null if none of the allowed nodes may take it.
+  /// tasks; null if none of the allowed nodes may take it. Ephemeral nodes come last.
   public @Nullable Node best(VolumeGroup group, VolumeJobType type, Predicate<Node> allowed) {
     ToIntFunction<Node> copies = node -> copies(group, node);
     return state.nodes().values().stream()
         .filter(allowed)
         .filter(NodeStates::isActive)
-        .sorted(Comparator.comparingInt(copies).thenComparingInt(node -> board.tasks(node.getId())))
+        .sorted(
+            Comparator.comparing((Node node) -> node.getSpec().getEphemeral())
+                .thenComparingInt(copies)
+                .thenComparingInt(node -> board.tasks(node.getId())))
         .filter(node -> refusal(group, node, type) == null)
         .findFirst()
         .orElse(null);

@@ -47,10 +47,34 @@ public final class VolumeClaimPlanner implements Planner {
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
     var uses = uses(state, dirty);
+    endAbandonments(state, dirty, uses, plan);
     if (!uses.isEmpty() || !dirty.nodes().isEmpty()) {
       store(state, VolumeClaimHolders.of(state), uses, plan);
     }
     return plan.build();
+  }
+
+  /// Drops the old claims of the replicas that have started without their data, and pins a replica
+  /// again only once they are gone, because a plan's changes may be committed one by one.
+  private static void endAbandonments(
+      ClusterState state, DirtyKeys dirty, Map<Key, Map<Integer, String>> uses, Plan.Builder plan) {
+    var changed = new LinkedHashMap<String, Service>();
+    for (var slot : dirty.slots()) {
+      var service = changed.getOrDefault(slot.serviceId(), state.service(slot.serviceId()));
+      var used = service == null ? null : AbandonedClaims.find(state, service, slot);
+      if (service == null || used == null) {
+        continue;
+      } else if (used.left().isEmpty()) {
+        changed.put(service.getId(), used.pinAgain(service, slot));
+        continue;
+      }
+      for (var claim : used.left()) {
+        uses.computeIfAbsent(new Key(claim.getService(), claim.getVolume()), _ -> new HashMap<>())
+            .compute(slot.number(), (_, nodeId) -> used.nodeId().equals(nodeId) ? nodeId : "");
+      }
+      plan.goOn(slot);
+    }
+    changed.values().forEach(plan::update);
   }
 
   /// Plans that a node gets these claims, and that all other nodes lose them. A node that was
@@ -222,7 +246,7 @@ public final class VolumeClaimPlanner implements Planner {
   }
 
   /// A task may write before it is healthy.
-  private static boolean hasStarted(Task task) {
+  static boolean hasStarted(Task task) {
     return task.hasRunningSince() || task.getStatus().hasContainerStatus();
   }
 

@@ -47,7 +47,7 @@ public final class UnclaimedVolumes {
   public UnclaimedVolumes(
       ClusterState state, Service service, TaskSpec spec, Predicate<Node> allowed) {
     this.state = state;
-    this.service = service;
+    this.service = AbandonedVolumes.withStored(state, service);
     this.spec = spec;
     this.allowed = allowed;
     name = service.getSpec().getName();
@@ -79,11 +79,17 @@ public final class UnclaimedVolumes {
     }
     for (var node : reporters) {
       for (var slot : slots) {
-        VolumeLocator.anonymous(service, slot, withData(node))
-            .forEach(source -> homes.putIfAbsent(slot, home(node, source)));
+        if (!isAbandoned(slot, node)) {
+          VolumeLocator.anonymous(service, slot, withData(node))
+              .forEach(source -> homes.putIfAbsent(slot, home(node, source)));
+        }
       }
     }
     return homes;
+  }
+
+  private boolean isAbandoned(int slot, Node node) {
+    return AbandonedVolumes.find(service, slot).getNodeIdsList().contains(node.getId());
   }
 
   private boolean hasAnonymousData(Node node) {
@@ -147,7 +153,7 @@ public final class UnclaimedVolumes {
       for (var home : holders(source, slot)) {
         var isFree = isPerSlot || staysTogether || !taken.contains(home.node().getId());
         var matches = home.claim().getSlotsList().contains(slot) && (isPerSlot || !staysTogether);
-        if (isFree && (matches || !matching)) {
+        if (isFree && (matches || !matching) && !isAbandoned(slot, home.node())) {
           return home;
         }
       }
@@ -269,7 +275,15 @@ public final class UnclaimedVolumes {
 
   /// Returns the members that a task without a home should try first, because they have one of its
   /// volumes, although with no known data. The node of the slot's last task comes first.
+  ///
+  /// A replica that may start without its data still prefers to start with it.
   public List<Node> preferred(Task task) {
+    var abandoned = AbandonedVolumes.find(service, task.getSlot());
+    if (abandoned.getPending()) {
+      return abandoned.getNodeIdsList().stream()
+          .flatMap(id -> Stream.ofNullable(state.node(id)))
+          .toList();
+    }
     var volumes =
         VolumeLocator.volumesOf(spec).stream()
             .map(source -> VolumeGroup.name(state, "", service, source, task.getSlot()))
@@ -307,6 +321,7 @@ public final class UnclaimedVolumes {
         nodes.add(node);
       }
     }
+    nodes.removeIf(node -> isAbandoned(task.getSlot(), node));
     nodes.sort(
         Comparator.comparing((Node node) -> !node.getId().equals(last))
             .thenComparingInt(node -> state.tasksOfNode(node.getId()).size()));

@@ -11,6 +11,7 @@ import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobCode;
@@ -39,6 +40,9 @@ public final class VolumeJobs {
 
   /// How long the data that a restore replaces is kept. That of a lost node stays.
   public static final Duration KEEP_REPLACED = Duration.ofDays(7);
+
+  /// The origin of the moves that take data off a node that its replica's constraints exclude.
+  public static final String CONSTRAINT_ORIGIN = "constraint";
 
   private VolumeJobs() {}
 
@@ -109,6 +113,14 @@ public final class VolumeJobs {
         .anyMatch(job ->
             job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE
                 && job.getSourceNodeId().equals(nodeId));
+  }
+
+  /// Whether volumes of the service are on their way to a node that its constraints allow.
+  public static boolean isMovingForConstraints(ClusterState state, Service service) {
+    return unfinished(state).stream()
+        .filter(job -> job.getOrigin().equals(CONSTRAINT_ORIGIN))
+        .flatMap(job -> job.getClaimsList().stream())
+        .anyMatch(claim -> claim.getService().equals(service.getSpec().getName()));
   }
 
   /// Returns the jobs that take volumes from a node without its help, and whose copies it still

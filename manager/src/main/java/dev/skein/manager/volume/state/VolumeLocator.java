@@ -3,6 +3,7 @@ package dev.skein.manager.volume.state;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.Defaults;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
@@ -14,6 +15,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
 import java.util.HashMap;
 import java.util.List;
@@ -47,12 +49,41 @@ public final class VolumeLocator {
         return "%s.%d has its data in the %s, and waits until that machine joins again or \"skein volume failover %s\" starts it with its standby"
             .formatted(claim.getService(), slot, describe(state, slot), volume(state, slot));
       }
-      return "%1$s.%2$d has its data in the %3$s on node %4$s, and waits until that machine joins again or a backup is restored (\"skein volume restore --lost %4$s\"); \"skein service update --volume-roaming %1$s\" lets it start without the data"
+      return "%1$s.%2$d has its data in the %3$s on node %4$s, and waits until that machine joins again or a backup is restored (\"skein volume restore --lost %4$s\"); %5$s"
           .formatted(
               claim.getService(),
               slot,
               NodePaths.describe(volume(state, slot)),
-              NodeNames.of(node));
+              NodeNames.of(node),
+              abandonAdvice(slot));
+    }
+
+    /// Names the command that lets the replica start without this data.
+    public String abandonAdvice(int slot) {
+      return "\"skein volume abandon %s.%d\" lets it start without the data"
+          .formatted(claim.getService(), slot);
+    }
+
+    /// Names the ways out for a replica whose constraints exclude this node.
+    public String exclusionAdvice(ClusterState state, int slot) {
+      var volume = volume(state, slot);
+      var canMove =
+          !NodePaths.isPath(volume)
+              && VolumeGroup.of(state, node.getId(), volume).obstacle(VolumeGroup.Need.MOVE)
+                  == null;
+      return canMove
+          ? "\"skein service update --move-volumes %s\" moves the data to a node that satisfies it, and %s"
+              .formatted(claim.getService(), abandonAdvice(slot))
+          : abandonAdvice(slot);
+    }
+
+    /// Whether a move is taking the volume to another node.
+    public boolean isMoving(ClusterState state, int slot) {
+      var job = VolumeJobs.of(state, node.getId(), List.of(volume(state, slot)));
+      return job != null
+          && job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE
+          && job.getSourceNodeId().equals(node.getId())
+          && !VolumeJobs.isFinished(job);
     }
 
     /// Describes the home, for example `volume data on node w1`.
@@ -141,6 +172,15 @@ public final class VolumeLocator {
             && !AnonymousVolumes.isReplaced(source, spec.getContainerSpec().getMountsList()));
   }
 
+  /// Whether the service has a replica in the slot. Scaling down may have left a slot whose number
+  /// exceeds the number of replicas.
+  public static boolean mayRun(ClusterState state, Service service, int slot) {
+    return !Defaults.isReplicated(service.getSpec())
+        || slot <= Math.max(1, Defaults.replicas(service.getSpec()))
+        || service.getStoppedSlotsList().contains(slot)
+        || state.tasksOfSlot(service.getId(), slot).stream().anyMatch(TaskStates::wantsToRun);
+  }
+
   /// The homes that a service's own claims give its replicas, by slot. A named volume counts first.
   /// Constraints play no part: a replica whose node they exclude waits.
   ///
@@ -159,10 +199,12 @@ public final class VolumeLocator {
           var home = new Home(node, claim);
           var isNamed = volumes.contains(claim.getVolume());
           for (var slot : claim.getSlotsList()) {
-            homes.merge(
-                slot,
-                home,
-                (old, _) -> isNamed && !volumes.contains(old.claim.getVolume()) ? home : old);
+            if (!AbandonedVolumes.isReleased(service, slot, node)) {
+              homes.merge(
+                  slot,
+                  home,
+                  (old, _) -> isNamed && !volumes.contains(old.claim.getVolume()) ? home : old);
+            }
           }
         }
       }

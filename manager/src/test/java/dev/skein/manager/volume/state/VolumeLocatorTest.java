@@ -107,7 +107,8 @@ class VolumeLocatorTest {
 
     assertThat(node(2)).isEqualTo("a");
     assertThat(reason(1))
-        .isEqualTo("waiting for node z, which has its volume data (1 node not ready)");
+        .startsWith("waiting for node z, which has its volume data (1 node not ready)")
+        .contains("skein volume abandon db.1");
     assertThat(new PlacementReasons(world.state()).refusals(world.slot("db", 1)))
         .map(NodeRefusal::getFilter)
         .containsExactlyInAnyOrder("volume", "not-ready");
@@ -297,7 +298,7 @@ class VolumeLocatorTest {
         .asString()
         .startsWith("db.1 has its data in the volume data on node z, and waits");
     assertThat(node(1)).isEmpty();
-    assertThat(reason(1)).contains("the node was removed", "--volume-roaming");
+    assertThat(reason(1)).contains("the node was removed", "skein volume abandon db.1");
     world.changeLeader();
     rejoin("z2", "z");
     assertThat(node(1)).isEqualTo("z2");
@@ -319,16 +320,13 @@ class VolumeLocatorTest {
     leave("z");
     assertThat(remove("z"))
         .containsExactly(
-            "db.1 may now start without its data, which stays in the volume data on node z; only"
-                + " \"skein volume move\" takes data along");
+            "db.1 may now start without its data, which stays in the volume data on node z");
     assertThat(node(1)).isEqualTo("a");
   }
 
   @Test
   void eachChangeThatPartsAReplicaFromItsDataSaysSo() throws Rejection {
-    var parted =
-        "db.1 may now start without its data, which stays in the volume data on node z; only"
-            + " \"skein volume move\" takes data along";
+    var parted = "db.1 may now start without its data, which stays in the volume data on node z";
     for (var name : world.state().nodes().keys()) {
       world.node(
           name,
@@ -415,7 +413,7 @@ class VolumeLocatorTest {
     remove("z");
     assertThat(convergence().getState()).isEqualTo(ConvergenceState.CONVERGENCE_STATE_FAILED);
     assertThat(convergence().getMessage())
-        .contains("volume restore --lost z", "--volume-roaming db");
+        .contains("volume restore --lost z", "skein volume abandon db.1");
     world.update("db", spec -> spec.setVolumeRoaming(true));
     assertThat(convergence().getState()).isEqualTo(ConvergenceState.CONVERGENCE_STATE_PROGRESSING);
   }

@@ -1,0 +1,255 @@
+package dev.skein.manager.volume.placement;
+
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.manager.admission.Admission;
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.plan.World;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.NodeSpec;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.RemoveNodeRequest;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.UpdateNodeRequest;
+import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.UpdateState;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.state.Kinds;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+
+/// The replica `db.1` has its data on node `z`. Both `z` and `a` have the label that it asks for.
+class DataPlacementTest {
+  private static final String SSD = "node.labels.disk==ssd";
+  private static final String ON_A = "node.hostname==a";
+
+  private final World world = VolumeWorld.create("z");
+
+  @BeforeEach
+  void start() {
+    join("z");
+    world.create(db(SSD)).create(World.replicated("load", 3)).work();
+    join("a");
+  }
+
+  private void join(String name) {
+    VolumeWorld.join(world, name);
+    world.node(
+        name,
+        node -> {
+          node.getSpecBuilder().setRole(NodeRole.NODE_ROLE_WORKER).putLabels("disk", "ssd");
+          node.getDescriptionBuilder()
+              .addCapabilitiesBuilder()
+              .setName("container")
+              .setAvailable(true);
+          return node;
+        });
+  }
+
+  private static ServiceSpec.Builder db(String constraint) {
+    var spec = VolumeWorld.stateful("db", "data");
+    var task = spec.getTaskTemplateBuilder().setRuntime("container");
+    task.getContainerSpecBuilder().setImage("db");
+    task.getPlacementBuilder().addConstraints(constraint);
+    return spec;
+  }
+
+  private List<String> command(Mutation mutation) throws Rejection {
+    var admitted = new Admission(List::of, new SecureRandom()).admit(world.state(), mutation);
+    admitted.changes().forEach(world::change);
+    return admitted.warnings();
+  }
+
+  private List<String> send(UpdateServiceRequest.Builder request) throws Rejection {
+    return command(new Mutation.UpdateService(request.setRef("db").build(), world.now()));
+  }
+
+  private List<String> update(ServiceSpec.Builder spec) throws Rejection {
+    return send(UpdateServiceRequest.newBuilder().setSpec(spec));
+  }
+
+  private void updateAndMove(ServiceSpec.Builder spec) throws Rejection {
+    send(UpdateServiceRequest.newBuilder().setSpec(spec).setMoveVolumes(true));
+  }
+
+  private void abandon(int slot) throws Rejection {
+    send(UpdateServiceRequest.newBuilder().addAbandonSlots(slot));
+  }
+
+  private void updateZ(UnaryOperator<NodeSpec.Builder> edit) throws Rejection {
+    var spec = edit.apply(requireNonNull(world.state().node("z")).getSpec().toBuilder());
+    var request = UpdateNodeRequest.newBuilder().setRef("z").setSpec(spec);
+    command(new Mutation.UpdateNode(request.build(), world.now()));
+  }
+
+  private List<String> removeZ() throws Rejection {
+    world.nodeState("z", NodeState.NODE_STATE_DOWN).work();
+    return command(new Mutation.RemoveNode(RemoveNodeRequest.newBuilder().setRef("z").build()));
+  }
+
+  /// The node of the replica once all is done; "" if it waits.
+  private String node() {
+    return world.work().passWorking(Duration.ofSeconds(30)).slot("db", 1).getNodeId();
+  }
+
+  private String nodeAfterACrash() {
+    world.fail(world.slot("db", 1));
+    return node();
+  }
+
+  private String reason() {
+    return world.slot("db", 1).getStatus().getErr();
+  }
+
+  private VolumeJob move() {
+    var jobs = List.copyOf(world.state().objects(Kinds.VOLUME_JOB).values());
+    assertThat(jobs).hasSize(1);
+    return jobs.getFirst();
+  }
+
+  private void completeMove() {
+    VolumeWorld.reach(world, move().getId(), VolumeJobPhase.VOLUME_JOB_PHASE_DONE);
+  }
+
+  @Test
+  void aConstraintThatExcludesTheDataIsRefusedWithTheCommandThatMovesIt() throws Rejection {
+    assertThatThrownBy(() -> update(db(ON_A)))
+        .hasMessageContaining(
+            "\"skein service update --move-volumes --constraint-rm 'node.labels.disk==ssd'"
+                + " --constraint-add 'node.hostname==a' db\"")
+        .hasMessageContaining("\"skein volume abandon db.1\"");
+
+    updateAndMove(db(ON_A));
+    assertThat(node()).isEqualTo("z");
+    completeMove();
+    assertThat(node()).isEqualTo("a");
+  }
+
+  @Test
+  void aNewImageAndASlowMoveBothComplete() throws Rejection {
+    world.update("db", _ -> db("node.hostname==z")).work();
+    var next = db(ON_A);
+    next.getTaskTemplateBuilder().getContainerSpecBuilder().setImage("db:2");
+    updateAndMove(next);
+    world.work().passWorking(Duration.ofHours(1));
+    completeMove();
+
+    assertThat(node()).isEqualTo("a");
+    assertThat(world.service("db").getUpdateStatus().getState())
+        .isEqualTo(UpdateState.UPDATE_STATE_COMPLETED);
+  }
+
+  @Test
+  void aMoveWithoutATargetIsRefusedAndSaysWhy() {
+    assertThatThrownBy(() -> updateAndMove(db("node.hostname==b")))
+        .hasMessageContaining("the constraint 'node.hostname==b' of service db does not hold");
+    assertThatThrownBy(() -> update(db("node.hostname==b")))
+        .hasMessageContaining("skein volume abandon db.1")
+        .hasMessageNotContaining("\"skein service update --move-volumes");
+  }
+
+  @Test
+  void removingALabelIsRefusedUnlessTheDataMoves() throws Rejection {
+    assertThatThrownBy(() -> updateZ(spec -> spec.removeLabels("disk")))
+        .hasMessageContaining("\"skein node update --move-volumes --label-rm 'disk' z\"");
+
+    updateZ(spec -> spec.removeLabels("disk").setMoveVolumes(true));
+    assertThat(node()).isEqualTo("z");
+    completeMove();
+    assertThat(node()).isEqualTo("a");
+  }
+
+  @Test
+  void aChangeOfRoleIsRefusedUnlessTheNodeIsDown() throws Rejection {
+    world.node("z", node -> node.setRole(NodeRole.NODE_ROLE_WORKER));
+    update(db("node.role==worker"));
+    assertThatThrownBy(() -> updateZ(spec -> spec.setRole(NodeRole.NODE_ROLE_MANAGER)))
+        .hasMessageContaining("\"skein node update --move-volumes --role manager z\"");
+
+    world.nodeState("z", NodeState.NODE_STATE_DOWN);
+    updateZ(spec -> spec.setRole(NodeRole.NODE_ROLE_MANAGER));
+    update(db(ON_A));
+    assertThat(node()).isEmpty();
+  }
+
+  @Test
+  void aRunningReplicaSurvivesAConflictAndAStoppedOneNamesTheExit() throws Rejection {
+    var running = world.slot("db", 1).getId();
+    world.label("z", "disk", "hdd").work().passWorking(Duration.ofHours(1));
+    var next = db(SSD);
+    next.getTaskTemplateBuilder().setForceUpdate(1);
+    update(next);
+    world.work().passWorking(Duration.ofHours(1));
+    assertThat(world.running("db")).singleElement().matches(task -> task.getId().equals(running));
+
+    assertThat(nodeAfterACrash()).isEmpty();
+    assertThat(reason())
+        .contains("\"skein service update --move-volumes db\"", "\"skein volume abandon db.1\"");
+    updateAndMove(next);
+    completeMove();
+    assertThat(node()).isEqualTo("a");
+  }
+
+  @Test
+  void aRollbackIsNotRefused() throws Rejection {
+    updateAndMove(db(ON_A));
+    completeMove();
+    world.label("a", "disk", "hdd");
+
+    assertThat(send(UpdateServiceRequest.newBuilder().setRollback(true)))
+        .anyMatch(warning -> warning.contains("skein service update --move-volumes db"));
+    assertThat(node()).isEqualTo("a");
+  }
+
+  @Test
+  void anAbandonedReplicaStartsElsewhereOnceAndIsPinnedThere() throws Rejection {
+    removeZ();
+    assertThat(node()).isEmpty();
+    assertThat(reason()).contains("\"skein volume abandon db.1\"");
+
+    abandon(1);
+    assertThat(node()).isEqualTo("a");
+    join("b");
+    world.drain("a");
+    assertThat(node()).isEmpty();
+    assertThat(world.state().clusterOrEmpty().getRemovedNodesList()).isEmpty();
+  }
+
+  @Test
+  void aReplicaKeepsAbandonedDataThatItCanStillReach() throws Rejection {
+    abandon(1);
+    assertThat(nodeAfterACrash()).isEqualTo("z");
+    world.drain("z");
+    assertThat(node()).isEmpty();
+  }
+
+  @Test
+  void aReplicaWithoutDataHasNothingToAbandon() {
+    assertThatThrownBy(() -> abandon(2)).hasMessageContaining("db.2 has no data");
+  }
+
+  @Test
+  void theLabelsActOnlyInTheUpdateThatAddsThem() throws Rejection {
+    update(db(ON_A).putLabels("skein.abandon-data", "1"));
+    assertThat(node()).isEqualTo("a");
+    var back = db("node.hostname==z").putLabels("skein.abandon-data", "1,2");
+    assertThatThrownBy(() -> update(back)).hasMessageContaining("skein.move-volumes=");
+
+    update(back.putLabels("skein.move-volumes", "true"));
+    completeMove();
+    assertThat(node()).isEqualTo("z");
+    assertThatThrownBy(() -> update(db(ON_A).putAllLabels(back.getLabelsMap())))
+        .hasMessageContaining("--move-volumes");
+    assertThatThrownBy(() -> update(back.putLabels("skein.abandon-data", "db.1")))
+        .hasMessageContaining("slot numbers");
+  }
+}

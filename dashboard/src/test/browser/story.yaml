@@ -11,7 +11,7 @@ services:
     deploy:
       labels: { note: "label ${MARKUP}" }
       update_config: { parallelism: 0, monitor: 1s }
-      placement: { constraints: [node.hostname != m1] }
+      placement: { constraints: [node.hostname != m1], max_replicas_per_node: 1 }
     x-skein:
       canary: 1
       routes: ["shop.localhost:80"]

@@ -67,7 +67,10 @@ public final class ServiceOptions {
               .flag(
                   "volume-roaming",
                   "Let replicas start on any node, with empty volumes if their data is elsewhere"),
-          row(SERVICE, "VolumeTogether", SWITCH, "x-skein.volume_together", "Volume Together"),
+          row(SERVICE, "VolumeTogether", SWITCH, "x-skein.volume_together", "Volume Together")
+              .flag(
+                  "volume-together",
+                  "Let all replicas write to the same volumes, on one node; not for databases"),
           row(
                   SERVICE,
                   "TaskFirewallAllow",

@@ -32,6 +32,7 @@ import dev.skein.manager.tunnel.query.TunnelProblems;
 import dev.skein.manager.upgrade.query.UpgradeProblems;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.vm.query.GuestProblems;
+import dev.skein.manager.volume.query.SplitVolumes;
 import dev.skein.manager.volume.query.StandbyProblems;
 import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.proto.v1.AlertMute;
@@ -77,6 +78,7 @@ public final class ProblemFinder {
           RestoredTokens::problems,
           TokenProblems::of,
           VolumeProblems::of,
+          SplitVolumes::of,
           StandbyProblems::of,
           ImageProblems::of,
           ImageGrowthProblems::of,

@@ -3,21 +3,13 @@ package dev.skein.manager.review;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_BACKUP;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_EDIT;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_PUBLIC_PORT;
-import static dev.skein.proto.v1.LossType.LOSS_TYPE_SECOND_WRITER;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_STANDBY;
 
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.manager.service.state.TaskChangeRules;
-import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.Stacks;
-import dev.skein.manager.volume.admission.MountWarnings;
 import dev.skein.model.network.AddressLists;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
-import dev.skein.model.replica.ReplicaTraits;
-import dev.skein.model.service.Mode;
-import dev.skein.model.task.TaskStates;
-import dev.skein.model.volume.DataMount;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Service;
@@ -27,8 +19,8 @@ import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.List;
 
-/// Finds what a service loses by an update. A new service has nothing to lose, and the removal of a
-/// service names all that ends with it. Pure.
+/// Finds what a service loses by an update. A new service can only get a second writer, and the
+/// removal of a service names all that ends with it. Pure.
 final class ServiceLosses {
   private final ClusterState after;
   private final ChangedService changed;
@@ -50,14 +42,14 @@ final class ServiceLosses {
   static List<Loss> of(ClusterState after, ChangedService changed) {
     var was = changed.was();
     if (was == null || changed.is().getPendingDelete()) {
-      return List.of();
+      return SecondWriterLosses.of(after, changed);
     }
     var found = new ServiceLosses(after, was.getSpec(), changed);
     found.ports();
     found.standby();
     found.backups();
     found.variables();
-    found.replacement();
+    found.losses.addAll(SecondWriterLosses.of(after, changed));
     if (was.getDeployment().equals(changed.is().getDeployment())) {
       found.laterSteps();
     }
@@ -185,38 +177,5 @@ final class ServiceLosses {
     VariableLosses.of(
             name, was.getTaskTemplate().getContainerSpec(), is.getTaskTemplate().getContainerSpec())
         .forEach(this::addNeedingConsent);
-  }
-
-  private void replacement() {
-    if (UpdateStates.isStartFirst(service)
-        && !Mode.of(is).isJob()
-        && TaskChangeRules.isNewRevision(was, is)
-        && after.tasksOfService(service.getId()).stream().anyMatch(TaskStates::isLive)) {
-      secondWriters();
-    }
-  }
-
-  /// Replicas that already share a volume write to it at the same time anyway.
-  private void secondWriters() {
-    var next = DataMount.written(is.getTaskTemplate());
-    var volumes = new ArrayList<String>();
-    ReplicaTraits.writtenAlone(was).stream()
-        .filter(mount -> next.stream().anyMatch(mount::isSameAs))
-        .map(mount -> "the " + mount.describe())
-        .distinct()
-        .forEach(volumes::add);
-    if (MountWarnings.handsOnAnonymousData(after, service)) {
-      volumes.add("an anonymous volume with data");
-    }
-    for (var volume : volumes) {
-      losses.add(
-          Losses.of(
-              LOSS_TYPE_SECOND_WRITER,
-              name,
-              "service %s: its start-first update runs two tasks at once on %s: use stop-first for"
-                  + " a database",
-              name,
-              volume));
-    }
   }
 }

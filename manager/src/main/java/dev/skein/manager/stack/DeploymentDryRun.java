@@ -11,6 +11,8 @@ import dev.skein.manager.service.reconcile.ReconcilePlanner;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.admission.SharingRules;
+import dev.skein.manager.volume.state.SharingAdvice;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.RuntimeKind;
@@ -265,6 +267,10 @@ final class DeploymentDryRun {
     var serviceName = step.spec().getName();
     var subject = "service " + serviceName;
     warn(subject, step.apply(scratch, ids.apply(subject)));
+    if (revision.getRestores() == 0) {
+      var deployed = Objects.requireNonNull(scratch.state().serviceByName(serviceName));
+      SharingRules.check(before, scratch.state(), deployed, SharingAdvice.Client.COMPOSE);
+    }
     var running = step.running();
     if (running == null) {
       answer.addChanges(change(Kinds.SERVICE, serviceName, StackAction.STACK_ACTION_CREATE));

@@ -19,7 +19,6 @@ import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ServiceSpec;
-import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import java.time.Duration;
@@ -116,19 +115,6 @@ class ChangeReviewTest extends ReviewedStack {
   }
 
   @Test
-  void aStartFirstUpdateNamesTheVolumeWithTwoWriters() throws Rejection {
-    mount("db", "data");
-    spec("db").getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
-    deployed();
-
-    assertThat(lossesOf("db", spec -> spec.putLabels("a", "b"))).isEmpty();
-    assertThat(lossesOf("db", ChangeReviewTest::newVariable))
-        .singleElement()
-        .asString()
-        .contains("two tasks at once on the volume data");
-  }
-
-  @Test
   void anUpdateNamesAReplicaWhoseSuccessorHasNoNode() throws Rejection {
     spec("db").getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.hostname==a");
     deployed();
@@ -159,21 +145,6 @@ class ChangeReviewTest extends ReviewedStack {
         .singleElement()
         .asString()
         .contains("replace db.1");
-  }
-
-  @ParameterizedTest
-  @CsvSource({"1,2,1", "2,1,0", "2,2,0"})
-  void aSecondWriterIsALossUnlessReplicasAlreadyShareTheVolume(int was, int is, int count)
-      throws Rejection {
-    mount("db", "data");
-    spec("db").getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
-    spec("db").getModeBuilder().getReplicatedBuilder().setReplicas(was);
-    deployed();
-
-    newVariable(spec("db"));
-    spec("db").getModeBuilder().getReplicatedBuilder().setReplicas(is);
-
-    assertThat(lossesOfDeployment()).filteredOn(it -> it.contains("two tasks")).hasSize(count);
   }
 
   @Test

@@ -9,7 +9,6 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.manager.upgrade.admission.StrandedReplicas;
-import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.FailureAction;
@@ -376,10 +375,6 @@ final class ClusteredWorkloadTest extends StackWorld {
         .hasMessageContaining("a workload group needs the workload clustered");
     assertThatThrownBy(() -> createByHand(spec.clone().setWorkloadGroup("a b")))
         .hasMessageContaining("up to 63 letters");
-    var redis = VolumeWorld.stateful("redis", "data").setWorkload(Workload.WORKLOAD_CLUSTERED);
-    redis.getModeBuilder().getReplicatedBuilder().setReplicas(3);
-    redis.getTaskTemplateBuilder().clearRuntime().getContainerSpecBuilder().setImage("redis");
-    assertThatThrownBy(() -> createByHand(redis)).hasMessageContaining("share the volume data");
     spec.getModeBuilder().getGlobalBuilder();
     assertThatThrownBy(() -> createByHand(spec)).hasMessageContaining("a global service can't");
     job("etcd1");

@@ -237,11 +237,13 @@ class ProjectDataTest extends StackWorld {
     mount("db", "data");
     deployedOnB();
     replicas("db", 2);
+    spec("db").getTaskTemplateBuilder().getPlacementBuilder().setMaxReplicas(1);
     deployed();
     assertThat(nodes("db")).containsExactly("b", "a");
     drop("db");
     mount("pg", "data");
     replicas("pg", 2);
+    spec("pg").getTaskTemplateBuilder().getPlacementBuilder().setMaxReplicas(1);
     file.setPrune(true);
     assertThat(deployed().getWarningsList())
         .containsExactly("--prune removes service db, which has data in the volume data");

@@ -196,7 +196,10 @@ class SharedVolumesTest extends StackWorld {
                   .putOptions("device", "nas:/data"));
       case "roaming" -> spec("two").setVolumeRoaming(true);
       case "readers" -> mounts.forEach(each -> each.setReadOnly(true));
-      case "replicas" -> replicas("two", 2);
+      case "replicas" -> {
+        replicas("two", 2);
+        spec("two").getTaskTemplateBuilder().getPlacementBuilder().setMaxReplicas(1);
+      }
       case "global" -> spec("two").getModeBuilder().getGlobalBuilder();
       default -> {
         mounts.getLast().setReadOnly(true);
@@ -221,11 +224,12 @@ class SharedVolumesTest extends StackWorld {
   }
 
   @Test
-  void replicasThatWriteAreSpreadUnlessTheyAskToStayTogether() throws Rejection {
+  void replicasThatWriteAreSpreadOrStayTogetherAsDeclared() throws Rejection {
     for (var name : List.of("apart", "together")) {
       mount(name, name);
       replicas(name, 2);
     }
+    spec("apart").getTaskTemplateBuilder().getPlacementBuilder().setMaxReplicas(1);
     spec("together").setVolumeTogether(true);
     deployed();
 

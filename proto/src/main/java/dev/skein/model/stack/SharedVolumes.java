@@ -1,14 +1,13 @@
 package dev.skein.model.stack;
 
+import dev.skein.model.replica.VolumeSharing;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
-import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.ServiceSpec;
-import dev.skein.proto.v1.Workload;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -26,20 +25,28 @@ import java.util.TreeSet;
 public final class SharedVolumes {
   private final SortedMap<String, List<Use>> uses = new TreeMap<>();
   private final Map<String, List<String>> volumesOf = new HashMap<>();
-  private final List<Use> split = new ArrayList<>();
 
   /// A service's use of a volume, or of a path that some service writes to.
   public record Use(ServiceSpec service, String volume, boolean writes) {
     /// Whether all tasks of the service may be kept on one node. Several replicas that write to a
-    /// volume are there to be spread, but those that only read would find nothing on another node.
+    /// volume must declare that, but those that only read would find nothing on another node.
     private boolean mayBeTied() {
       var mode = Mode.of(service);
       if (mode.isPerNode() || service.getVolumeRoaming()) {
         return false;
       }
       return !hasSeveralTasks(service)
-          || service.getVolumeTogether()
+          || VolumeSharing.isTogether(service)
           || (!spreads(service) && (!writes || NodePaths.isPath(volume)));
+    }
+
+    /// Whether both are members of one cluster, which each need their own files.
+    private boolean competesWith(Use other) {
+      return writes
+          && other.writes
+          && !service.getWorkloadGroup().isEmpty()
+          && service.getWorkloadGroup().equals(other.service.getWorkloadGroup())
+          && !service.getName().equals(other.service.getName());
     }
   }
 
@@ -49,14 +56,7 @@ public final class SharedVolumes {
 
   /// Whether the service asks for its replicas to be on different nodes.
   public static boolean spreads(ServiceSpec service) {
-    var placement = service.getTaskTemplate().getPlacement();
-    return service.getWorkload() == Workload.WORKLOAD_CLUSTERED
-        || placement.getMaxReplicas() > 0
-        || placement.getPreferencesCount() > 0
-        || service.getEndpointSpec().getPortsList().stream()
-            .anyMatch(port ->
-                port.getPublishMode() == PublishMode.PUBLISH_MODE_HOST
-                    && port.getPublishedPort() != 0);
+    return VolumeSharing.spreads(service);
   }
 
   public SharedVolumes(Collection<ServiceSpec> services) {
@@ -76,7 +76,7 @@ public final class SharedVolumes {
                   .filter(other -> NodePaths.overlap(path, other))
                   .forEach(other -> writes.merge(other, isWritten, Boolean::logicalOr)));
       service.getTaskTemplate().getContainerSpec().getMountsList().stream()
-          .filter(mount -> isPlain(mount) || (isBound(mount) && service.getVolumeTogether()))
+          .filter(mount -> isPlain(mount) || isBound(mount))
           .forEach(
               mount -> writes.merge(mount.getSource(), !mount.getReadOnly(), (a, b) -> a || b));
       writes.forEach((volume, isWritten) ->
@@ -84,18 +84,7 @@ public final class SharedVolumes {
               .add(new Use(service, volume, isWritten)));
       volumesOf.put(service.getName(), List.copyOf(writes.keySet()));
     }
-    uses.values().stream()
-        .filter(all -> !isExchange(all))
-        .map(List::getFirst)
-        .filter(
-            use -> use.writes && hasSeveralTasks(use.service) && !use.service.getVolumeRoaming())
-        .forEach(split::add);
     uses.values().removeIf(all -> !isExchange(all));
-  }
-
-  /// The volumes that only one service mounts, whose replicas write to them on several nodes.
-  public List<Use> split() {
-    return split;
   }
 
   /// The number of replicas, or of a job's completions.
@@ -125,37 +114,12 @@ public final class SharedVolumes {
         && Mounts.isBound(mount.getVolumeOptions().getDriverConfig().getOptionsMap());
   }
 
-  /// Returns the services of each volume with the option `bind` that several tasks use and one of
-  /// them writes to. Nothing ties them to one node unless they all ask for that.
-  public static SortedMap<String, List<ServiceSpec>> spreadBinds(List<ServiceSpec> services) {
-    var users = new TreeMap<String, List<ServiceSpec>>();
-    var written = new HashSet<String>();
-    for (var service : services) {
-      for (var mount : service.getTaskTemplate().getContainerSpec().getMountsList()) {
-        if (isBound(mount) && !service.getVolumeRoaming()) {
-          users.computeIfAbsent(mount.getSource(), _ -> new ArrayList<>()).add(service);
-          if (!mount.getReadOnly()) {
-            written.add(mount.getSource());
-          }
-        }
-      }
-    }
-    users.keySet().retainAll(written);
-    users.replaceAll((_, all) -> all.stream().distinct().toList());
-    users
-        .values()
-        .removeIf(all ->
-            (all.size() == 1 && !hasSeveralTasks(all.getFirst()))
-                || all.stream().allMatch(ServiceSpec::getVolumeTogether));
-    return users;
-  }
-
   private static boolean isExchange(List<Use> uses) {
     return uses.stream()
         .filter(Use::writes)
         .anyMatch(use ->
             uses.size() > 1
-                || ((NodePaths.isPath(use.volume) || use.service.getVolumeTogether())
+                || ((NodePaths.isPath(use.volume) || VolumeSharing.isTogether(use.service))
                     && hasSeveralTasks(use.service)));
   }
 
@@ -166,9 +130,10 @@ public final class SharedVolumes {
 
   /// The uses of a volume that belong on one node, those that write first.
   public List<Use> tied(String volume) {
+    var all = uses.getOrDefault(volume, List.of());
     var tied =
-        uses.getOrDefault(volume, List.of()).stream()
-            .filter(Use::mayBeTied)
+        all.stream()
+            .filter(use -> use.mayBeTied() && all.stream().noneMatch(use::competesWith))
             .sorted(Comparator.comparing(use -> !use.writes))
             .toList();
     return isExchange(tied) ? tied : List.of();

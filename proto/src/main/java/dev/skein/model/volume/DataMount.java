@@ -13,6 +13,8 @@ import org.jspecify.annotations.Nullable;
 public record DataMount(MountSpec spec, Storage storage) {
   private static final Pattern PER_TASK = Pattern.compile("\\{\\{[^}]*\\.Task\\.(ID|Name)");
   private static final Pattern PER_NODE = Pattern.compile("\\{\\{[^}]*\\.Node");
+  private static final Pattern PER_SLOT = Pattern.compile("\\{\\{[^}]*\\.Task\\.Slot");
+  private static final Pattern SERVER_ADDRESS = Pattern.compile("(?:^|,)addr=([^,]*)");
   private static final Pattern PER_REPLICA = Pattern.compile("\\{\\{[^}]*\\.(Task|Node)");
 
   /// Where a mount's files are.
@@ -88,6 +90,22 @@ public record DataMount(MountSpec spec, Storage storage) {
   /// Whether a template gives each slot or node its own files.
   public boolean isPerReplica() {
     return PER_REPLICA.matcher(String.join("\n", location())).find();
+  }
+
+  /// Whether a template gives each slot its own files.
+  public boolean isPerSlot() {
+    return PER_SLOT.matcher(files()).find();
+  }
+
+  /// Identifies the files, so that [NodePaths#overlap] can compare those of two mounts. A volume
+  /// with driver options has the files of its device, whatever its name is.
+  public String files() {
+    var volume = spec.getVolumeOptions();
+    var options = volume.getDriverConfig().getOptionsMap();
+    var address = SERVER_ADDRESS.matcher(options.getOrDefault("o", ""));
+    var root = (address.find() ? address.group(1) : "") + options.getOrDefault("device", source());
+    var files = root.endsWith("/") ? root.substring(0, root.length() - 1) : root;
+    return volume.getSubpath().isEmpty() ? files : files + "/" + volume.getSubpath();
   }
 
   /// Whether a template gives each node its own files.

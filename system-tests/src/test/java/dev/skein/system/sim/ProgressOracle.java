@@ -2,6 +2,7 @@ package dev.skein.system.sim;
 
 import dev.skein.manager.service.state.Slot;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.Service;
@@ -241,6 +242,7 @@ final class ProgressOracle {
     var places =
         oracle.places(wanted, wanted.isPerNode() ? tasks.getFirst().getNodeId() : "").stream()
             .filter(node -> !SimulatedWorker.failsOn(wanted.task(), node.getId()))
+            .filter(node -> !hasOtherReplica(wanted, slot, node))
             .filter(node -> wanted.namespaceOwners().stream().allMatch(it -> runsOn(it, node)))
             .filter(_ -> wanted.namespaceOwners().stream().noneMatch(it -> waitsWith(wanted, it)))
             .filter(node ->
@@ -311,7 +313,7 @@ final class ProgressOracle {
   /// others. It is its own companion if its replicas must share their data.
   static List<Demand> companions(Demand demand, ClusterState state) {
     if (demand.stack().isEmpty()) {
-      return List.of();
+      return keepsReplicasTogether(demand) ? List.of(demand) : List.of();
     }
     var others =
         state.services().values().stream()
@@ -330,14 +332,32 @@ final class ProgressOracle {
     return linked.subList(keepsReplicasTogether(demand) ? 0 : 1, linked.size());
   }
 
-  private static boolean keepsReplicasTogether(Demand demand) {
+  static boolean spreads(Demand demand) {
     var placement = demand.task().getPlacement();
-    var spreads =
-        placement.getMaxReplicas() > 0
-            || placement.getPreferencesCount() > 0
-            || !demand.hostPorts().isEmpty();
+    return placement.getMaxReplicas() > 0
+        || placement.getPreferencesCount() > 0
+        || !demand.hostPorts().isEmpty()
+        || demand.isClustered();
+  }
+
+  /// A replica that is spread needs a node on which no other has or had its volume or path.
+  private boolean hasOtherReplica(Demand wanted, Slot slot, Node node) {
+    var state = cluster.state();
+    var mounts = wanted.task().getContainerSpec().getMountsList();
+    if (!spreads(wanted) || mounts.stream().allMatch(MountSpec::getReadOnly)) {
+      return false;
+    }
+    var members = wanted.members(state).stream().map(Service::getId).toList();
+    return Stream.concat(
+            data.stream().filter(it -> it.nodeId.equals(node.getId())).map(Data::slot),
+            state.tasksOfNode(node.getId()).stream().filter(TaskStates::isLive).map(Slot::of))
+        .anyMatch(
+            other -> members.contains(other.serviceId()) && !other.place().equals(slot.place()));
+  }
+
+  private static boolean keepsReplicasTogether(Demand demand) {
     return demand.service().getSpec().getVolumeTogether()
-        || (!spreads
+        || (!spreads(demand)
             && demand.pinnedData().stream()
                 .anyMatch(it -> it.kind() == Demand.Storage.Kind.BIND && !it.isPerSlot()));
   }

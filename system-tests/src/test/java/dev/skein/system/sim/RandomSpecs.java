@@ -17,6 +17,7 @@ import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.Resources;
 import dev.skein.proto.v1.RestartPolicy;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.UpdateConfig;
@@ -195,7 +196,7 @@ final class RandomSpecs {
     var owner = specs.getFirst();
     var other = specs.getLast();
     if (!isPlainContainer(owner) || !isPlainContainer(other)) {
-      return specs.stream().map(ServiceSpec.Builder::build).toList();
+      return specs.stream().map(RandomSpecs::declared).toList();
     }
     if (uses(Option.SIDECARS)) {
       joinNamespaces(other, owner);
@@ -205,7 +206,21 @@ final class RandomSpecs {
         spec.setVolumeTogether(chance.in(2)).clearVolumeRoaming();
       }
     }
-    return specs.stream().map(ServiceSpec.Builder::build).toList();
+    return specs.stream().map(RandomSpecs::declared).toList();
+  }
+
+  /// Lets replicas share a named volume unless they are spread, since admission needs one of both.
+  private static ServiceSpec declared(ServiceSpec.Builder spec) {
+    var demand = Demand.current(Service.newBuilder().setSpec(spec).build());
+    var mode = spec.getMode();
+    var hasSeveral =
+        mode.getReplicated().getReplicas() > 1 || mode.hasReplicatedJob() || spec.hasAutoscale();
+    var needsChoice =
+        demand.pinnedData().stream()
+            .anyMatch(it -> it.kind() == Demand.Storage.Kind.LOCAL_VOLUME && !it.isPerSlot());
+    return hasSeveral && needsChoice && !ProgressOracle.spreads(demand)
+        ? spec.clone().setVolumeTogether(true).build()
+        : spec.build();
   }
 
   /// Makes some stacks stateless or clustered, without drawing a random number.
@@ -286,7 +301,7 @@ final class RandomSpecs {
       joinNetwork(spec);
     }
     mounts(spec);
-    return spec.build();
+    return declared(spec);
   }
 
   /// A service or job that may be a singleton, with the run's other options.
@@ -499,6 +514,6 @@ final class RandomSpecs {
       case 3 -> task.setForceUpdate(task.getForceUpdate() + 1);
       default -> task.getContainerSpecBuilder().setEnv(0, "VERSION=" + count++);
     }
-    return spec.build();
+    return declared(spec);
   }
 }

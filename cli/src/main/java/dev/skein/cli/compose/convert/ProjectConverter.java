@@ -75,7 +75,7 @@ final class ProjectConverter {
       }
     });
     binds.report();
-    mounts.warnOfSharedVolumes(
+    mounts.noteSharedVolumes(
         content.getServicesList().stream().map(StackService::getSpec).toList());
     content
         .addAllNetworks(networks.specs())

@@ -21,7 +21,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /// Maps the volumes, binds and temporary file systems of services.
 final class StackMounts {
@@ -249,60 +248,14 @@ final class StackMounts {
     return mount;
   }
 
-  /// Names the volumes through which services exchange files, and warns where they may not get one
-  /// node.
-  void warnOfSharedVolumes(List<ServiceSpec> services) {
+  /// Names the volumes through which services exchange files.
+  void noteSharedVolumes(List<ServiceSpec> services) {
     var shared = new SharedVolumes(services);
-    var together = new TreeSet<String>();
-    var apart = new TreeSet<String>();
-    shared
-        .uses()
-        .forEach((volume, uses) -> {
-          if (shared.tied(volume).size() == uses.size()) {
-            together.add(volume);
-          } else if (!haveOneNode(uses.stream().map(SharedVolumes.Use::service).toList())) {
-            apart.add(volume);
-          }
-        });
-    for (var use : shared.split()) {
-      if (!SharedVolumes.spreads(use.service()) && !haveOneNode(List.of(use.service()))) {
-        root.warnOfProject(
-            "the replicas of %s write to %s, but each node has its own volumes: if they need the same files, give the service a constraint such as node.hostname==NAME, or x-skein: {volume_together: true}"
-                .formatted(use.service().getName(), use.volume()));
-      }
-    }
-    SharedVolumes.spreadBinds(services)
-        .forEach((volume, users) -> {
-          if (!haveOneNode(users)) {
-            root.warnOfProject(
-                "the tasks of %s share %s, which is a directory of each node: unless all nodes mount the same files there, give each of these services x-skein: {volume_together: true}"
-                    .formatted(
-                        String.join(", ", users.stream().map(ServiceSpec::getName).toList()),
-                        volume));
-          }
-        });
+    var together = new TreeSet<>(shared.uses().keySet());
+    together.removeIf(volume -> shared.tied(volume).isEmpty());
     if (!together.isEmpty()) {
       root.note(
           "services that share a volume are placed on one node: " + RelativeBinds.some(together));
     }
-    if (!apart.isEmpty()) {
-      root.warnOfProject(
-          "services share %s, but each node has its own volumes, and one of them is global, roams or spreads its replicas: on several nodes, give them the same constraint, such as node.hostname==NAME"
-              .formatted(RelativeBinds.some(apart)));
-    }
-  }
-
-  private static boolean haveOneNode(List<ServiceSpec> services) {
-    var pins =
-        services.stream()
-            .map(service ->
-                service.getTaskTemplate().getPlacement().getConstraintsList().stream()
-                    .map(constraint -> constraint.replace(" ", ""))
-                    .filter(
-                        constraint -> constraint.matches("node\\.(hostname|id|labels\\..*)==.*"))
-                    .collect(Collectors.toSet()))
-            .toList();
-    return pins.getFirst().stream()
-        .anyMatch(pin -> pins.stream().allMatch(each -> each.contains(pin)));
   }
 }

@@ -15,6 +15,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.SpecRevisions;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -49,6 +50,9 @@ final class ClusterOccupancy {
   private List<Task> arriving = List.of();
   // The unassigned tasks for which capacity is held, by the ids of the node and of the task.
   private final Map<String, SortedMap<String, Task>> holders = new HashMap<>();
+  // The tasks that were asked to stop and have not, by id.
+  private final SortedMap<String, Task> stopping = new TreeMap<>();
+  private SeparateVolumes separate = new SeparateVolumes(state);
   private boolean roomMade;
   // Whether a task has been placed on another node than the one that held capacity for it.
   private boolean holdAbandoned;
@@ -66,6 +70,7 @@ final class ClusterOccupancy {
       planned.clear();
       waiting.clear();
       holders.clear();
+      stopping.clear();
       requirements.clear();
       arriving = List.of();
     }
@@ -92,6 +97,7 @@ final class ClusterOccupancy {
       }
     }
     state = next;
+    separate = new SeparateVolumes(next);
   }
 
   private void forgetDroppedRevisions(Service changed) {
@@ -143,6 +149,7 @@ final class ClusterOccupancy {
 
   /// Loads one node's tasks only, to examine a few nodes of a state.
   void load(ClusterState at, String nodeId) {
+    separate = separate.isFor(at) ? separate : new SeparateVolumes(at);
     state = at;
     for (var task : at.tasksOfNode(nodeId)) {
       account(task, at, 1);
@@ -239,7 +246,26 @@ final class ClusterOccupancy {
 
   /// Returns why the node has no room for this task, which may use the capacity held for it.
   @Nullable NodeFilter refusalOf(Node node, Task task, NodeRequirements asked) {
-    return refusalOf(node, group(task), asked, task.getId());
+    var refusal = refusalOf(node, group(task), asked, task.getId());
+    return refusal == null
+            && !asked.written().isEmpty()
+            && separate.isTaken(node, task, asked.written(), id -> isOrWillBeOn(node, id))
+        ? NodeFilter.MAX_REPLICAS
+        : refusal;
+  }
+
+  private boolean isOrWillBeOn(Node node, String serviceId) {
+    return copiesOn(node.getId(), serviceId) > 0
+        || holders.getOrDefault(node.getId(), Collections.emptySortedMap()).values().stream()
+            .anyMatch(holder -> holder.getServiceId().equals(serviceId));
+  }
+
+  SeparateVolumes separateVolumes() {
+    return separate;
+  }
+
+  Collection<Task> stopping() {
+    return stopping.values();
   }
 
   private @Nullable NodeFilter refusalOf(
@@ -285,18 +311,18 @@ final class ClusterOccupancy {
       return false;
     }
     var use = of(node.getId());
-    var stopping =
+    var leaving =
         successors.stream()
             .flatMap(successor -> Slot.of(successor).tasks(state).stream())
             .filter(old -> old.getNodeId().equals(node.getId()) && isStopping(old))
             .distinct()
             .toList();
-    stopping.forEach(
+    leaving.forEach(
         old -> use.reserve(requirementsOf(old, state), old.getGenericResourcesList(), -1));
     var fits =
         use.hasRoomBeside(
             node, asked, successors.stream().map(each -> requirementsOf(each, state)).toList());
-    stopping.forEach(
+    leaving.forEach(
         old -> use.reserve(requirementsOf(old, state), old.getGenericResourcesList(), 1));
     return fits;
   }
@@ -381,6 +407,9 @@ final class ClusterOccupancy {
     var use = of(task.getNodeId());
     if (reserves(task)) {
       use.reserve(requirementsOf(task, at), task.getGenericResourcesList(), sign);
+    }
+    if (isStopping(task)) {
+      stopping.compute(task.getId(), (_, _) -> sign > 0 ? task : null);
     }
     if (counts(task)) {
       count(task.getNodeId(), task, sign);

@@ -15,6 +15,7 @@ import dev.skein.model.replica.Singletons;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.vm.CpuModels;
 import dev.skein.model.vm.Vms;
+import dev.skein.model.volume.DataMount;
 import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Firmware;
@@ -48,6 +49,7 @@ import org.jspecify.annotations.Nullable;
 /// @param maxReplicasPerNode 0 for no limit
 /// @param placement the placement as written, for explanations and for its strategy
 /// @param featureLevel the lowest level of a program that understands the whole revision
+/// @param written the writable mounts whose files outlive a task
 /// @param task the revision's template, for its mounts
 public record NodeRequirements(
     String runtime,
@@ -65,6 +67,7 @@ public record NodeRequirements(
     long maxReplicasPerNode,
     Placement placement,
     int featureLevel,
+    List<DataMount> written,
     TaskSpec task) {
   /// Aliases of architectures, with the names used for comparisons.
   private static final Map<String, String> ARCHITECTURES =
@@ -92,6 +95,7 @@ public record NodeRequirements(
         placement.getMaxReplicas(),
         placement,
         featureLevel(revision),
+        DataMount.written(task),
         task);
   }
 

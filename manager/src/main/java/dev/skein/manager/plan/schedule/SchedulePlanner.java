@@ -127,6 +127,7 @@ public final class SchedulePlanner implements Planner {
     private final List<Task> placements = new ArrayList<>();
     private final SharedVolumeAffinity affinity;
     private final VolumeJobBlocks holds;
+    private final StoppingWriters writers;
     private final UpcomingServices upcoming;
     private final TaskStatus assignedStatus;
 
@@ -136,6 +137,7 @@ public final class SchedulePlanner implements Planner {
       this.upcoming = new UpcomingServices(state, occupancy);
       this.affinity = new SharedVolumeAffinity(state);
       this.holds = new VolumeJobBlocks(state);
+      this.writers = new StoppingWriters(state, occupancy);
       this.assignedStatus =
           TaskFactory.status(TaskState.TASK_STATE_ASSIGNED, "scheduler assigned task to node", now)
               .build();
@@ -179,7 +181,8 @@ public final class SchedulePlanner implements Planner {
       for (var task : occupancy.tasks(group).toList()) {
         if ((!homes.isEmpty() && homes.containsKey(task.getSlot()))
             || returned.contains(task.getId())
-            || (jobsMayBlock(requirements) && isHeld(task, task.getNodeId()))) {
+            || (jobsMayBlock(requirements) && isHeld(task, task.getNodeId()))
+            || (!requirements.written().isEmpty() && awaitsWriter(task, task.getNodeId()))) {
           continue;
         }
         if (task.getNodeId().isEmpty()) {
@@ -216,7 +219,7 @@ public final class SchedulePlanner implements Planner {
           await(task, place.waiting());
         } else if (home != null) {
           placeAtHome(joined, home);
-        } else if (!isHeld(task, node.getId())) {
+        } else if (!isHeld(task, node.getId()) && !awaitsWriter(task, node.getId())) {
           placeOn(node, joined, place.waiting());
         }
       }
@@ -256,22 +259,35 @@ public final class SchedulePlanner implements Planner {
           || holds.reason(task, node.getId()) != null) {
         return false;
       }
+      if (awaitsWriter(task, node.getId())) {
+        return true;
+      }
+      var isBlocked = writers.hasPredecessor(task, node.getId());
       var stopping =
           state.tasksOfSlot(task.getServiceId(), task.getSlot()).stream()
               .filter(old -> old.getNodeId().equals(node.getId()) && !TaskStates.wantsToRun(old))
               .anyMatch(old -> SlotHistory.mayStillRun(old, state));
       var hasRoom = occupancy.refusalOf(node, task, requirements) == null;
-      if (hasRoom && (!stopping || task.getDesiredState() != TaskState.TASK_STATE_RUNNING)) {
+      if (hasRoom && !isBlocked) {
         assign(task, node);
-      } else if (stopping) {
+      } else if (stopping || isBlocked) {
         explain(task, "waiting for the task before it to stop on node " + NodeNames.of(node));
       }
-      return hasRoom || stopping;
+      return hasRoom || stopping || isBlocked;
     }
 
     /// Whether a job on its volumes holds the task. If so, explains that.
     private boolean isHeld(Task task, String nodeId) {
       var reason = holds.reason(task, nodeId);
+      if (reason != null) {
+        await(task, reason);
+      }
+      return reason != null;
+    }
+
+    /// Whether a stopping task may still write to the task's data. If so, explains that.
+    private boolean awaitsWriter(Task task, String nodeId) {
+      var reason = writers.reason(task, nodeId);
       if (reason != null) {
         await(task, reason);
       }
@@ -284,10 +300,12 @@ public final class SchedulePlanner implements Planner {
       }
       var wait = new HomeWait(state, task, home);
       var obstacle = wait.obstacle(occupancy.requirementsOf(task, state));
-      if (obstacle == null) {
-        placeOn(home.node(), task, wait.text());
-      } else {
+      if (obstacle != null) {
         explain(task, wait.text() + obstacle);
+      } else if (writers.hasPredecessor(task, home.node().getId())) {
+        explain(task, wait.text() + " (the task before it is still stopping)");
+      } else if (!awaitsWriter(task, home.node().getId())) {
+        placeOn(home.node(), task, wait.text());
       }
     }
 
@@ -327,7 +345,8 @@ public final class SchedulePlanner implements Planner {
     private void placeAnywhere(NodeReservations.Group group, List<Task> tasks, int share) {
       var requirements = occupancy.requirementsOf(group, state);
       var unheld = affinity.choice(tasks.getFirst(), occupancy);
-      var shared = holds.narrowed(unheld, jobsMayBlock(requirements) ? tasks : List.of());
+      var unblocked = holds.narrowed(unheld, jobsMayBlock(requirements) ? tasks : List.of());
+      var shared = writers.narrowed(unblocked, tasks);
       var nodes = chooser(group, tasks.getFirst(), shared);
       // The first task of sharers decides where the others go.
       var left = shared == null || shared.isSettled() ? share : Math.min(share, 1);
@@ -453,9 +472,13 @@ public final class SchedulePlanner implements Planner {
 
     private void explain(
         Task task, NodeRequirements requirements, FilterCounts refusals, String outcome) {
-      explain(
-          task,
-          refusals.text(waitsForTheOldOne(task, requirements) ? besideTheOldOne(task) : outcome));
+      if (waitsForTheOldOne(task, requirements)) {
+        explain(task, refusals.text(besideTheOldOne(task)));
+        return;
+      }
+      var lacksOwnNode = refusals.has(NodeFilter.MAX_REPLICAS);
+      var advice = lacksOwnNode ? occupancy.separateVolumes().advise(task, occupancy) : "";
+      explain(task, refusals.text(outcome) + advice);
     }
 
     /// Records why no node takes a task, and ends its hold if that is of no use any more.

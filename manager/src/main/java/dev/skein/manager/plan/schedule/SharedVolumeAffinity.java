@@ -34,6 +34,8 @@ import org.jspecify.annotations.Nullable;
 public final class SharedVolumeAffinity {
   private final ClusterState state;
   private final Map<String, SharedVolumes> stacks = new HashMap<>();
+  // The services without a stack, whose replicas may have to stay with each other.
+  private final Map<String, List<SharedVolumes.Use>> alone = new HashMap<>();
   private final Map<String, Collection<ServiceSpec>> members = new HashMap<>();
 
   /// The nodes on which a task may be placed.
@@ -83,11 +85,16 @@ public final class SharedVolumeAffinity {
   /// The services that have to run on one node with this service.
   List<SharedVolumes.Use> sharers(Service service) {
     var stack = Stacks.owner(Kinds.SERVICE, service);
-    return stack.isEmpty()
+    var spec = service.getSpec();
+    if (!stack.isEmpty()) {
+      return stacks
+          .computeIfAbsent(stack, _ -> volumes(stack, deploying(stack)))
+          .group(spec.getName());
+    }
+    return spec.getTaskTemplate().getContainerSpec().getMountsCount() == 0
         ? List.of()
-        : stacks
-            .computeIfAbsent(stack, _ -> volumes(stack, deploying(stack)))
-            .group(service.getSpec().getName());
+        : alone.computeIfAbsent(
+            spec.getName(), name -> new SharedVolumes(List.of(spec)).group(name));
   }
 
   /// Returns the nodes for one task, which may also have to suit the services that share its

@@ -8,13 +8,11 @@ import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.network.Networks;
-import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.ServiceSpec;
-import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -137,12 +135,6 @@ public final class StandbyRules {
       warnings.add(
           ("a locked manager renews no lease, so keep %s and its standby on workers with"
                   + " --constraint node.role==worker (--constraint-add in \"service update\")")
-              .formatted(spec.getName()));
-    }
-    if (Defaults.updateOrder(spec.getUpdateConfig()) == UpdateOrder.UPDATE_ORDER_START_FIRST) {
-      warnings.add(
-          ("%s is updated start-first, so two tasks use its volumes at once, and its standby may"
-                  + " copy what neither can read: use stop-first")
               .formatted(spec.getName()));
     }
     return warnings;

@@ -90,7 +90,10 @@ public final class ReconcilePlanner implements Planner {
     return Defaults.isReplicated(service.getSpec())
         ? Set.copyOf(
             new ReplicaSlots(state.tasksOfService(service.getId()))
-                .surplus(service.getId(), Defaults.replicas(service.getSpec())))
+                .surplus(
+                    service.getId(),
+                    Defaults.replicas(service.getSpec()),
+                    new SlotRanking(state, service)))
         : Set.of();
   }
 
@@ -185,18 +188,21 @@ public final class ReconcilePlanner implements Planner {
 
     private void reconcileReplicated(Service service) {
       var wanted = Defaults.replicas(service.getSpec());
+      var slots = new ReplicaSlots(state.tasksOfService(service.getId()));
+      var ranking = new SlotRanking(state, service);
+      // Fetch one more slot than may be filled now, which is the slot to continue with.
+      var missing = Math.min(wanted - slots.filledCount(), mayCreate + 1L);
+      var free = missing > 0 ? slots.free(missing, ranking.preferred()) : List.<Integer>of();
+      var reordered = ranking.withOrder(slots.inUse(), free);
+      if (reordered != null) {
+        plan.update(reordered);
+      }
       if (wanted == 0) {
         giveUpAll(service);
         return;
       }
-      var slots = new ReplicaSlots(state.tasksOfService(service.getId()));
-      giveUpSlots(slots.surplus(service.getId(), wanted));
+      giveUpSlots(slots.surplus(service.getId(), wanted, ranking));
       boundWaiting(slots.waitingCount());
-      // Fetch one more slot than may be filled now, which is the slot to continue with.
-      var free =
-          slots.free(
-              Math.min(wanted - slots.filledCount(), mayCreate + 1L),
-              service.getStoppedSlotsList());
       var specVersion = free.isEmpty() ? 0 : versionOfNewSlots(service);
       for (var number : free) {
         fill(service, Slot.numbered(service.getId(), number), specVersion);

@@ -3,18 +3,21 @@ package dev.skein.manager.service.reconcile;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 
 /// The slots of a replicated service: the filled ones, the next to fill, and the first to give up
 /// when there are too many.
 final class ReplicaSlots {
   private final Iterable<Task> tasks;
   private final BitSet taken = new BitSet();
+  private final BitSet notGivenUp = new BitSet();
   private final int filledCount;
   private int waitingCount;
 
@@ -22,6 +25,9 @@ final class ReplicaSlots {
   ReplicaSlots(Iterable<Task> tasks) {
     this.tasks = tasks;
     for (var task : tasks) {
+      if (task.getDesiredState() != TaskState.TASK_STATE_REMOVE) {
+        notGivenUp.set(task.getSlot());
+      }
       if (TaskStates.wantsToRun(task)) {
         taken.set(task.getSlot());
         waitingCount += task.getNodeId().isEmpty() ? 1 : 0;
@@ -32,6 +38,11 @@ final class ReplicaSlots {
 
   int filledCount() {
     return filledCount;
+  }
+
+  /// The filled slots, and those beside them that are empty only until their next task.
+  IntStream inUse() {
+    return filledCount == 0 ? IntStream.empty() : notGivenUp.stream();
   }
 
   /// The number of tasks without a node.
@@ -55,9 +66,10 @@ final class ReplicaSlots {
     return free;
   }
 
-  /// The slots to give up so that `count` remain, in order: first those without a node; then, from
-  /// the nodes with the most copies, those not running before those running, highest number first.
-  List<Slot> surplus(String serviceId, long count) {
+  /// The slots to give up so that `count` remain, in the ranking's order. Of equal slots, first
+  /// those without a node; then, from the nodes with the most copies, those not running before
+  /// those running, highest number first.
+  List<Slot> surplus(String serviceId, long count, SlotRanking ranking) {
     if (filledCount <= count) {
       return List.of();
     }
@@ -80,8 +92,10 @@ final class ReplicaSlots {
     }
     byWorth.sort(Comparator.comparing(slot -> rank.get(slot.number)));
     return byWorth.reversed().stream()
+        .map(Filled::number)
+        .sorted(ranking.removalOrder())
         .limit(filledCount - count)
-        .map(slot -> Slot.numbered(serviceId, slot.number))
+        .map(number -> Slot.numbered(serviceId, number))
         .toList();
   }
 

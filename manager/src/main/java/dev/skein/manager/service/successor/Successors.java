@@ -14,8 +14,12 @@ import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.service.state.WorkloadGroups;
+import dev.skein.manager.volume.state.ClaimedSlots;
 import dev.skein.manager.volume.state.Replicas;
+import dev.skein.manager.volume.state.Shares;
+import dev.skein.model.replica.ReplicaTraits.Trait;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.DataMount;
 import dev.skein.proto.v1.NodeFailures;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
@@ -27,6 +31,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /// Decides how a slot's task is replaced. A planner gives the [Reason], and this class derives the
 /// [Order], whether the [DisruptionBudget] applies, and what the successor inherits.
@@ -79,6 +84,7 @@ public final class Successors {
   private final DisruptionBudgets budgets;
   // By service id.
   private final Map<String, List<NodeFailures>> faultsOfNodes = new HashMap<>();
+  private final Map<String, Map<Integer, String>> roamingData = new HashMap<>();
 
   public Successors(ClusterState state, TaskFactory tasks, Instant now) {
     this.state = state;
@@ -196,7 +202,7 @@ public final class Successors {
           .setDesiredState(TaskState.TASK_STATE_RUNNING)
           .setStatus(failed.setErr(SingleAttempts.error(task)));
     }
-    return SlotData.passOn(service, task, inherit(reason, service, task, successor));
+    return withDataNode(service, task, inherit(reason, service, task, successor));
   }
 
   /// Returns the successor that takes over from a running task on another node.
@@ -210,8 +216,36 @@ public final class Successors {
   /// Returns the task for an empty slot. If the slot was filled before, the task waits until the
   /// earlier tasks have stopped.
   public Task.Builder fill(Service service, Slot slot, long specVersion) {
-    var waits = SlotHistory.of(state, slot).hasOneThatMayRun(state);
-    return tasks.create(service, slot, specVersion, desiredState(waits), now);
+    var history = SlotHistory.of(state, slot);
+    var desired = desiredState(history.hasOneThatMayRun(state));
+    var last = history.tasks().isEmpty() ? null : history.tasks().getLast();
+    return withDataNode(service, last, tasks.create(service, slot, specVersion, desired, now));
+  }
+
+  /// Tells a task where its slot has data that doesn't pin it.
+  private Task.Builder withDataNode(Service service, @Nullable Task last, Task.Builder task) {
+    var claimed =
+        service.getSpec().getVolumeRoaming()
+            ? roamingData
+                .computeIfAbsent(service.getId(), _ -> findRoamingData(service))
+                .get(task.getSlot())
+            : null;
+    if (claimed != null && task.getSlot() > 0) {
+      return task.setDataNodeId(claimed);
+    }
+    return last == null ? task : SlotData.passOn(service, last, task);
+  }
+
+  private Map<Integer, String> findRoamingData(Service service) {
+    if (!Replicas.traits(state, service).has(Trait.LOCAL_DATA)) {
+      return Map.of();
+    }
+    var sources =
+        DataMount.written(service.getSpec().getTaskTemplate()).stream()
+            .filter(mount -> !Shares.isShare(service, mount))
+            .map(DataMount::source)
+            .toList();
+    return ClaimedSlots.nodes(state, service, sources::contains);
   }
 
   private TaskState desiredState(Order order, Task task) {

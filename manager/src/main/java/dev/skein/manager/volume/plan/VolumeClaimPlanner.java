@@ -4,6 +4,7 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotData;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
@@ -203,7 +204,8 @@ public final class VolumeClaimPlanner implements Planner {
             var key = new Key(name, volume);
             // A one-off run must not take a replica away from the node that has its data.
             if (!service.hasOneOff() || !isClaimed(state, key)) {
-              uses.computeIfAbsent(key, _ -> new HashMap<>()).put(task.getSlot(), task.getNodeId());
+              uses.computeIfAbsent(key, _ -> new HashMap<>())
+                  .put(task.getSlot(), SlotData.claimant(state, service, task));
             }
           }
         }

@@ -10,7 +10,7 @@ import java.util.function.Predicate;
 public final class ClaimedSlots {
   private ClaimedSlots() {}
 
-  /// Returns the id of the node that has each slot's data, by slot.
+  /// Returns the id of the node that has each slot's data, by slot. Abandoned data doesn't count.
   ///
   /// @param counts which volumes and paths count
   public static Map<Integer, String> nodes(
@@ -20,7 +20,9 @@ public final class ClaimedSlots {
     for (var node : VolumeClaimHolders.of(state, name)) {
       for (var claim : node.getVolumeClaimsList()) {
         if (claim.getService().equals(name) && counts.test(claim.getVolume())) {
-          claim.getSlotsList().forEach(slot -> nodes.putIfAbsent(slot, node.getId()));
+          claim.getSlotsList().stream()
+              .filter(slot -> !AbandonedVolumes.isReleased(service, slot, node))
+              .forEach(slot -> nodes.putIfAbsent(slot, node.getId()));
         }
       }
     }

@@ -21,6 +21,7 @@ import dev.skein.manager.service.admission.ServiceAdmission;
 import dev.skein.manager.service.protection.PendingSteps;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.admission.RepositoryAdmission;
+import dev.skein.manager.volume.admission.SharingRules;
 import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.manager.volume.placement.ConstraintConflicts;
 import dev.skein.manager.volume.placement.DataRequests;
@@ -41,6 +42,7 @@ import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Supplier;
 
 /// Validates each mutation against a state, and returns the changes to propose. Thread-safe.
@@ -141,6 +143,10 @@ public final class Admission {
     var updated = bringsSpec ? state.service(admitted.id()) : null;
     if (updated != null) {
       PendingSteps.check(updated, after);
+    }
+    if (bringsSpec) {
+      var service = Objects.requireNonNull(after.service(admitted.id()));
+      SharingRules.check(state, after, service, SharingRules.findClient(mutation));
     }
     switch (mutation) {
       case Mutation.UpdateService update when bringsSpec ->

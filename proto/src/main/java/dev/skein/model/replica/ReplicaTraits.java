@@ -16,7 +16,6 @@ import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.Workload;
 import java.util.Collections;
 import java.util.EnumMap;
-import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -202,13 +201,6 @@ public final class ReplicaTraits {
       case REPLICATED_JOB -> mayMeet && Defaults.maxConcurrent(service) > 1;
       case GLOBAL, GLOBAL_JOB -> isOnEveryNode;
     };
-  }
-
-  /// Returns the mounts that only one replica writes to, whatever the update order is.
-  public static List<DataMount> writtenAlone(ServiceSpec service) {
-    return DataMount.written(service.getTaskTemplate()).stream()
-        .filter(mount -> !mayShare(service, mount))
-        .toList();
   }
 
   /// Whether a crash of the task or its node can lose writes: to a VM's disk or to any data mount.

@@ -13,7 +13,6 @@ import dev.skein.model.volume.NodePaths;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -59,7 +58,7 @@ final class DataLayout {
       }
     }
     layout.binds();
-    layout.keepWritersTogether();
+    SharedWriters.declare(stack);
     return List.copyOf(layout.copies.values());
   }
 
@@ -269,25 +268,5 @@ final class DataLayout {
             isFile,
             isWritten,
             services));
-  }
-
-  /// On Docker's machine, the replicas of a service have shared a volume.
-  private void keepWritersTogether() {
-    var seen = new HashMap<List<String>, Integer>();
-    for (var mount : stack.mounts) {
-      var isCopied =
-          copies.values().stream()
-              .anyMatch(copy ->
-                  copy.place() == Place.VOLUME
-                      && (copy.destination().equals(mount.volume())
-                          || (mount.volume().isEmpty()
-                              && Path.of(mount.path()).startsWith(copy.path()))));
-      var slot =
-          seen.putIfAbsent(List.of(mount.service(), mount.volume(), mount.path()), mount.slot());
-      if (isCopied && slot != null && slot != mount.slot()) {
-        SourceStack.inner(stack.entry("services", mount.service()), "x-skein")
-            .put("volume_together", true);
-      }
-    }
   }
 }

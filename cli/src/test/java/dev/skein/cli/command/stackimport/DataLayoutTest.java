@@ -162,6 +162,26 @@ class DataLayoutTest implements DataLayout.Machines {
   }
 
   @Test
+  void replicasShareTheirVolumeEvenIfOnlyOneRuns() throws IOException {
+    SourceStack.inner(stack.entry("services", "app"), "deploy").set("replicas", 2);
+    mount(1, "old", "shop_db");
+    copies();
+
+    assertThat(Json.flag(stack.file.json(), "services.app.x-skein.volume_together")).isTrue();
+  }
+
+  @Test
+  void aSingleWriterStopsBeforeItsSuccessorStarts() throws IOException {
+    var deploy = SourceStack.inner(stack.entry("services", "app"), "deploy");
+    var update = SourceStack.inner(deploy, "update_config").put("order", "start-first");
+    mount(1, "old", "shop_db");
+    copies();
+
+    assertThat(Json.text(update.json(), "order")).isEqualTo("stop-first");
+    assertThat(stack.notes).singleElement().asString().contains("app gets the order stop-first");
+  }
+
+  @Test
   void twoMachinesDataOfOneNameAndPluginsAreRefused() throws IOException {
     mount(1, "old", "shop_db");
     mount(2, "older", "shop_db");

@@ -685,23 +685,6 @@ class ConvertedStackTest {
   }
 
   @Test
-  void sharersThatAreSpreadGetAWarningUnlessAConstraintJoinsThem() throws IOException {
-    var file =
-        """
-        services:
-          a: {image: a, volumes: ['data:/data'], deploy: {replicas: 2, %1$s}}
-          b: {image: b, volumes: ['data:/data'], deploy: {%1$s}}
-        volumes: {data: {}}
-        """;
-    assertThat(convert(file.formatted("")).warnings())
-        .singleElement()
-        .asString()
-        .contains("services share shop_data, but each node has its own volumes");
-    assertThat(convert(file.formatted("placement: {constraints: [node.hostname==a]}")).warnings())
-        .isEmpty();
-  }
-
-  @Test
   void aSocketIsNotShipped() throws IOException {
     try (var socket = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
       socket.bind(UnixDomainSocketAddress.of(directory.resolve("s")));
@@ -781,14 +764,5 @@ class ConvertedStackTest {
     assertThat(converted.spec("a").getStandby().getFailover()).isTrue();
     assertThat(converted.spec("b").hasStandby()).isTrue();
     assertThat(converted.spec("c").hasStandby()).isFalse();
-  }
-
-  @Test
-  void replicasThatWouldShareAFolderInComposeGetAWarning() throws IOException {
-    var file = "services: {a: {image: a, volumes: ['./uploads:/u'], deploy: {replicas: 2, %s}}}";
-    assertThat(convert(file.formatted("")).warnings())
-        .anyMatch(it -> it.contains("the replicas of shop_a write to shop_uploads-"));
-    assertThat(convert(file.formatted("placement: {constraints: [node.hostname==a]}")).warnings())
-        .noneMatch(it -> it.contains("the replicas"));
   }
 }

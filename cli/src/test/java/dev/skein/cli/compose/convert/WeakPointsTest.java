@@ -235,7 +235,7 @@ class WeakPointsTest {
     deploy(
         """
         services:
-          db: {%1$s, volumes: [data:/data], deploy: {replicas: 2}}
+          db: {%1$s, volumes: [data:/data], deploy: {replicas: 2, placement: {max_replicas_per_node: 1}}}
           app: {%1$s, deploy: {placement: {constraints: [node.hostname==m1]}}}
         volumes: {data: {}}
         """

@@ -250,7 +250,7 @@ final class ClusterOccupancy {
     return refusal == null
             && !asked.written().isEmpty()
             && separate.isTaken(node, task, asked.written(), id -> isOrWillBeOn(node, id))
-        ? NodeFilter.MAX_REPLICAS
+        ? NodeFilter.OTHER_REPLICA
         : refusal;
   }
 

@@ -58,8 +58,6 @@ record HomeWait(ClusterState state, Task task, VolumeLocator.Home home) {
     } else if (!violated.isEmpty() && !home.isMoving(state, task.getSlot())) {
       return " (the node violates the constraint '%s'); %s"
           .formatted(violated, home.exclusionAdvice(state, task.getSlot()));
-    } else if (home.isOccupied(task, state)) {
-      return " (the task before it is still stopping)";
     } else if (NodeRequirements.isDrained(node)
         && !NodePaths.isPath(volume)
         && !VolumeJobs.shelters(state, node, task)

@@ -20,6 +20,7 @@ public enum NodeFilter {
   RESERVED_PORT("host-mode port reserved for another program"),
   HOST_PORT("host-mode port already in use"),
   MAX_REPLICAS("max replicas per node limit exceeded"),
+  OTHER_REPLICA("data of another replica"),
   HELD("capacity held for the replacement of another task"),
   UNHEALTHY("tasks can't start"),
   STARTING("still starting other tasks of the service");

@@ -147,6 +147,7 @@ public final class PlacementReasons {
           "it has %s of the service, the most that a node may have"
               .formatted(
                   UserText.count(occupancy.copiesOn(node.getId(), task.getServiceId()), "task"));
+      case OTHER_REPLICA -> "another replica has the same volume or path there";
       case HELD -> "its free capacity is held for the replacement of another task";
       case UNHEALTHY -> "the node is unhealthy, and can't start tasks";
       case STARTING ->

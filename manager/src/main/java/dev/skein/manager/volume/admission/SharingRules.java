@@ -2,6 +2,7 @@ package dev.skein.manager.volume.admission;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.manager.volume.state.Shares;
@@ -21,6 +22,16 @@ import org.jspecify.annotations.Nullable;
 /// other ways. Pure.
 public final class SharingRules {
   private SharingRules() {}
+
+  /// Returns whose syntax suits a request that creates or updates a service.
+  public static SharingAdvice.Client findClient(Mutation mutation) {
+    if (!(mutation instanceof Mutation.UpdateService update)) {
+      return SharingAdvice.Client.CREATE;
+    }
+    return update.request().getKeepBeyondDocker()
+        ? SharingAdvice.Client.DOCKER_UPDATE
+        : SharingAdvice.Client.SKEIN_UPDATE;
+  }
 
   /// Checks a service that a change creates or updates.
   ///

@@ -1,0 +1,334 @@
+package dev.skein.manager.stack;
+
+import static java.time.Duration.ofSeconds;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.plan.World;
+import dev.skein.manager.plan.schedule.WaitReasons;
+import dev.skein.manager.problem.ProblemFinder;
+import dev.skein.manager.review.Losses;
+import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.review.Consent;
+import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.MountSpec;
+import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.Workload;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/// Data that has one writer never gets a second one. The cluster has the nodes `a` and `b`.
+class SecondWritersTest extends StackWorld {
+  private Consent consent = Consent.DEFAULT;
+
+  private static MountSpec mount(String kind) {
+    var mount = MountSpec.newBuilder().setTarget("/data").setType(MountType.MOUNT_TYPE_VOLUME);
+    switch (kind) {
+      case "bind" -> mount.setType(MountType.MOUNT_TYPE_BIND).setSource("/srv/data");
+      case "nfs" ->
+          mount
+              .setSource("data")
+              .getVolumeOptionsBuilder()
+              .getDriverConfigBuilder()
+              .putOptions("type", "nfs")
+              .putOptions("device", "nas:/data");
+      default -> mount.setSource(kind);
+    }
+    return mount.build();
+  }
+
+  private static ServiceSpec.Builder writer(String name, int replicas, String kind) {
+    var spec = World.replicated(name, replicas);
+    var task = spec.getTaskTemplateBuilder().setRuntime("container");
+    task.getContainerSpecBuilder().setImage("app").addMounts(mount(kind));
+    return spec;
+  }
+
+  private static ServiceSpec.Builder spread(ServiceSpec.Builder spec) {
+    var placement = spec.getTaskTemplateBuilder().getPlacementBuilder();
+    placement.addPreferencesBuilder().getSpreadBuilder().setSpreadDescriptor("node.labels.zone");
+    return spec;
+  }
+
+  private static ServiceSpec.Builder onA(ServiceSpec.Builder spec) {
+    spec.getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.id==a");
+    return spec;
+  }
+
+  private static Consumer<ServiceSpec.Builder> replicas(int count) {
+    return spec -> spec.getModeBuilder().getReplicatedBuilder().setReplicas(count);
+  }
+
+  private void submit(Mutation mutation) throws Rejection {
+    var admitted = TrialState.ADMISSION.admit(world.state(), mutation);
+    Losses.requireAccepted(consent, admitted.losses());
+    admitted.changes().forEach(world::change);
+  }
+
+  private void submit(ServiceSpec.Builder spec) throws Rejection {
+    var request = CreateServiceRequest.newBuilder().setSpec(spec).build();
+    submit(new Mutation.CreateService(request, ids.next(), world.now()));
+  }
+
+  private void create(ServiceSpec.Builder spec) throws Rejection {
+    submit(spec);
+    world.passWorking(ofSeconds(10));
+  }
+
+  private void update(String name, Consumer<ServiceSpec.Builder> edit) throws Rejection {
+    var spec = service(name).getSpec().toBuilder();
+    edit.accept(spec);
+    var request = UpdateServiceRequest.newBuilder().setRef(name).setSpec(spec).build();
+    submit(new Mutation.UpdateService(request, world.now()));
+    world.passWorking(ofSeconds(60));
+  }
+
+  private void restart(String name) throws Rejection {
+    var task = service(name).getSpec().getTaskTemplate();
+    update(name, spec -> spec.getTaskTemplateBuilder().setForceUpdate(task.getForceUpdate() + 1));
+  }
+
+  private List<String> nodes(String... services) {
+    return Stream.of(services)
+        .flatMap(name -> world.running(service(name).getId()).stream())
+        .map(Task::getNodeId)
+        .toList();
+  }
+
+  private String reason(String name, int slot) {
+    var task = world.slot(service(name).getId(), slot);
+    return new WaitReasons(world.state()).explained(task).getStatus().getErr();
+  }
+
+  @Test
+  void severalReplicasOnANamedVolumeMustChoose() {
+    assertThatThrownBy(() -> create(writer("web", 2, "data")))
+        .hasMessageContainingAll(
+            "volume data",
+            "add --replicas-max-per-node 1",
+            "add --volume-together (Docker: --label skein.volume-together=true)");
+    assertThatThrownBy(
+            () -> create(writer("web", 2, "data").setWorkload(Workload.WORKLOAD_STATELESS)))
+        .hasMessageContaining("--volume-together");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"data", "bind", "nfs"})
+  void aSingleWriterIsNotScaledUp(String kind) throws Rejection {
+    create(writer("db", 1, kind));
+
+    var advice = "\"skein service update --volume-together db\"";
+    assertThatThrownBy(() -> update("db", replicas(2))).hasMessageContaining(advice);
+    assertThatThrownBy(
+            () -> update("db", spec -> spec.getAutoscaleBuilder().setMax(3).setTargetCpu(50)))
+        .hasMessageContaining(advice);
+    update("db", replicas(0));
+    assertThatThrownBy(() -> update("db", replicas(2))).hasMessageContaining(advice);
+  }
+
+  @Test
+  void placementDoesNotSeparateTheWritersOfAShare() throws Rejection {
+    create(spread(writer("db", 1, "nfs")));
+
+    assertThatThrownBy(() -> update("db", replicas(2))).hasMessageContaining("{{.Task.Slot}}");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"bind", "nfs"})
+  void replicasThatStartOutOnAPathOrShareScaleFreely(String kind) throws Rejection {
+    create(writer("web", 2, kind));
+    update("web", replicas(0));
+    update("web", replicas(3));
+
+    assertThat(nodes("web")).hasSize(3);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void replicasThatShareAVolumeStayOnItsNode(boolean byLabel) throws Rejection {
+    var spec = writer("web", 2, "data");
+    create(
+        byLabel ? spec.putLabels("skein.volume-together", "true") : spec.setVolumeTogether(true));
+    update("web", replicas(4));
+
+    assertThat(nodes("web")).containsExactly("a", "a", "a", "a");
+    assertThatThrownBy(() -> update("web", it -> it.clearLabels().clearVolumeTogether()))
+        .hasMessageContaining("must say whether they share it");
+  }
+
+  @Test
+  void webReplicasAndTheirWorkerGetOneVolumeOrARefusal() throws Rejection {
+    spec("web").mergeFrom(writer("web", 2, "uploads").build());
+    spec("worker").mergeFrom(writer("worker", 1, "uploads").build());
+    assertThatThrownBy(this::deploy)
+        .hasMessageContainingAll("max_replicas_per_node: 1", "x-skein.volume_together: true");
+
+    spec("web").setVolumeTogether(true);
+    deployed();
+    assertThat(nodes("web", "worker")).containsExactly("a", "a", "a");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"data", "bind", "data-{{.Node.Hostname}}"})
+  void aReplicaWithItsOwnDataWaitsForANodeOfItsOwn(String kind) throws Rejection {
+    create(spread(writer("db", 3, kind)));
+
+    assertThat(nodes("db")).containsExactlyInAnyOrder("a", "b");
+    assertThat(reason("db", 3)).contains("data of another replica on 2 nodes");
+    restart("db");
+    assertThat(nodes("db")).containsExactlyInAnyOrder("a", "b");
+  }
+
+  @Test
+  void aNewReplicaDoesNotTakeTheVolumeOfOneThatIsDown() throws Rejection {
+    create(onA(spread(writer("db", 1, "data"))));
+    world.fail(task("db")).scale(service("db").getId(), 2).passWorking(ofSeconds(60));
+
+    assertThat(world.running(service("db").getId())).map(Task::getSlot).containsExactly(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"data", "bind", "data-{{.Node.Hostname}}"})
+  void membersOfAClusterNeverMeet(String kind) throws Rejection {
+    create(writer("kv", 2, kind).setWorkload(Workload.WORKLOAD_CLUSTERED));
+    update("kv", spec -> spec.setVolumeRoaming(true));
+    world.drain("b").passWorking(ofSeconds(60));
+
+    assertThat(nodes("kv")).containsOnlyOnce("a");
+  }
+
+  @Test
+  void membersCannotUseOneShare() throws Rejection {
+    var member = writer("one", 2, "nfs").setWorkload(Workload.WORKLOAD_CLUSTERED);
+    assertThatThrownBy(() -> create(member)).hasMessageContaining("{{.Task.Slot}}");
+
+    replicas(1).accept(member.setWorkloadGroup("kv"));
+    create(member);
+    assertThatThrownBy(() -> create(member.setName("two")))
+        .hasMessageContaining("give each its own path");
+  }
+
+  @Test
+  void aServiceFromAnEarlierReleaseKeepsRunningButDoesNotGrow() throws Rejection {
+    world.create(writer("web", 4, "data")).passWorking(ofSeconds(10));
+    restart("web");
+    update("web", SecondWritersTest::spread);
+    restart("web");
+    assertThat(nodes("web")).containsExactlyInAnyOrder("a", "a", "b", "b");
+
+    world.update("web", _ -> writer("web", 4, "data")).passWorking(ofSeconds(60));
+    update("web", replicas(3));
+    assertThatThrownBy(() -> update("web", replicas(4))).hasMessageContaining("--volume-together");
+    var rollback = UpdateServiceRequest.newBuilder().setRef("web").setRollback(true).build();
+    submit(new Mutation.UpdateService(rollback, world.now()));
+    world.passWorking(ofSeconds(60));
+    assertThat(nodes("web")).hasSize(4);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"data", "bind", "nfs", "roaming"})
+  void aNewWriterWaitsForTheStoppingTaskOfAnotherService(String kind) throws Rejection {
+    for (var next : List.of("db", "renamed")) {
+      var spec = onA(writer("db", 1, kind)).setVolumeRoaming(kind.equals("roaming"));
+      if (next.equals("db")) {
+        create(spec);
+      }
+      var old = task("db");
+      if (next.equals("db")) {
+        removeByHand("db");
+      } else {
+        world.scale(old.getServiceId(), 0);
+      }
+      submit(spec.setName(next));
+      world.workExcept(task -> !TaskStates.wantsToRun(task));
+
+      assertThat(requireNonNull(world.state().task(old.getId())).getStatus().getState())
+          .isEqualTo(TaskState.TASK_STATE_RUNNING);
+      assertThat(nodes(next)).isEmpty();
+      assertThat(reason(next, 1)).containsAnyOf("still stopping", "task db.1 to stop on node a");
+      world.passWorking(ofSeconds(5));
+      assertThat(nodes(next)).containsExactly("a");
+    }
+  }
+
+  @Test
+  void dockersClientIsToldOfTheLabel() throws Rejection {
+    create(writer("web", 1, "data"));
+    var request = UpdateServiceRequest.newBuilder().setRef("web").setSpec(writer("web", 2, "data"));
+
+    assertThatThrownBy(() ->
+            submit(
+                new Mutation.UpdateService(request.setKeepBeyondDocker(true).build(), world.now())))
+        .hasMessageContainingAll(
+            "\"docker service update --replicas-max-per-node 1 web\"",
+            "\"docker service update --label-add skein.volume-together=true web\"");
+  }
+
+  @Test
+  void splitDataIsAProblemUntilTheServiceChooses() throws Rejection {
+    world.create(writer("web", 2, "data")).passWorking(ofSeconds(10));
+    assertThat(splitVolumes())
+        .singleElement()
+        .asString()
+        .contains("on the nodes a, b", "--replicas-max-per-node 1 web", "--volume-together web");
+
+    update("web", spec -> spec.setVolumeTogether(true));
+    assertThat(splitVolumes()).singleElement().asString().contains("skein volume abandon web.2");
+
+    update("web", spec -> spread(spec).setVolumeTogether(false));
+    assertThat(splitVolumes()).isEmpty();
+  }
+
+  private List<String> splitVolumes() {
+    return ProblemFinder.ofState(world.state(), world.now()).stream()
+        .filter(problem -> problem.getId().equals("volume-split/web"))
+        .map(Problem::getText)
+        .toList();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"data", "bind", "nfs"})
+  void startFirstForASingleWriterNeedsConsentOnce(String kind) throws Rejection {
+    var refusal = "--accept-losses second-writer";
+    assertThatThrownBy(() -> create(startFirst(writer("db", 1, kind))))
+        .hasMessageContaining(refusal);
+    create(writer("db", 1, kind));
+    assertThatThrownBy(() -> update("db", SecondWritersTest::startFirst))
+        .hasMessageContaining(refusal);
+
+    consent = Consent.parse("second-writer");
+    update("db", SecondWritersTest::startFirst);
+    consent = Consent.parse("none");
+    restart("db");
+    create(startFirst(writer("web", 2, kind)).setVolumeTogether(true));
+  }
+
+  private static ServiceSpec.Builder startFirst(ServiceSpec.Builder spec) {
+    spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
+    return spec;
+  }
+
+  @Test
+  void servicesThatShareAVolumeDoNotWaitForEachOther() throws Rejection {
+    create(writer("web", 1, "nfs"));
+    var old = task("web");
+    world.newArgs(old.getServiceId(), "next");
+    submit(writer("worker", 1, "nfs"));
+    world.workExcept(task -> task.getId().equals(old.getId()));
+
+    assertThat(nodes("worker")).hasSize(1);
+  }
+}

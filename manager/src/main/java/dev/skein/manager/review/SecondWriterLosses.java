@@ -3,21 +3,76 @@ package dev.skein.manager.review;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_SECOND_WRITER;
 
 import dev.skein.manager.service.state.WorkloadGroups;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.StartFirstWriters;
+import dev.skein.manager.volume.state.WrittenFiles;
+import dev.skein.model.image.ImageName;
+import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.DataMount;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Finds the changes that let start-first run two tasks on data that has a single writer. Only the
-/// change that makes this choice needs consent, so later deployments don't. Pure.
+/// Finds the changes other than scaling that give a second writer to data that has one. Pure.
 final class SecondWriterLosses {
   private SecondWriterLosses() {}
 
   static List<Loss> of(ClusterState after, ChangedService changed) {
+    return Stream.concat(ofStartFirst(after, changed).stream(), ofCopy(after, changed))
+        .map(loss -> ConsentLabels.require(loss, List.of(changed)))
+        .toList();
+  }
+
+  /// Docker's client renames a service by creating it beside the old one. Services that share their
+  /// files on purpose run different programs.
+  private static Stream<Loss> ofCopy(ClusterState after, ChangedService changed) {
+    var spec = changed.is().getSpec();
+    var mounts =
+        changed.was() != null || Stacks.owner(spec).isEmpty() || !Defaults.isReplicated(spec)
+            ? List.<DataMount>of()
+            : StartFirstWriters.findSingleWriterMounts(after, spec);
+    if (mounts.isEmpty() || WorkloadGroups.isGrouped(changed.is())) {
+      return Stream.empty();
+    }
+    return Stacks.members(after, Kinds.SERVICE, Stacks.owner(spec)).values().stream()
+        .filter(other -> after.tasksOfService(other.getId()).stream().anyMatch(TaskStates::isLive))
+        .filter(other -> program(other.getSpec()).equals(program(spec)))
+        .flatMap(other ->
+            mounts.stream()
+                .filter(it -> !WrittenFiles.findOverlapping(other, changed.is(), it).isEmpty())
+                .limit(1)
+                .map(mount ->
+                    Losses.of(
+                        LOSS_TYPE_SECOND_WRITER,
+                        spec.getName(),
+                        "service %s is a copy of %s, which still writes to the %s: if you have"
+                            + " renamed it, remove the service %s first",
+                        spec.getName(),
+                        other.getSpec().getName(),
+                        mount.describe(),
+                        other.getSpec().getName())));
+  }
+
+  private static List<Object> program(ServiceSpec spec) {
+    var container = spec.getTaskTemplate().getContainerSpec();
+    var image = container.getImage();
+    return List.of(
+        ImageName.isValid(image) ? ImageName.parse(image).fullRepository() : image,
+        container.getCommandList(),
+        container.getArgsList(),
+        container.getEnvList(),
+        spec.getTaskTemplate().getPlacement().getConstraintsList());
+  }
+
+  /// Only the change that chooses the order needs consent, so later deployments don't.
+  private static List<Loss> ofStartFirst(ClusterState after, ChangedService changed) {
     var service = changed.is();
     if (service.getPendingDelete() || !StartFirstWriters.isStartFirst(service.getSpec())) {
       return List.of();
@@ -43,7 +98,6 @@ final class SecondWriterLosses {
                     + " database",
                 name,
                 place))
-        .map(loss -> ConsentLabels.require(loss, List.of(changed)))
         .toList();
   }
 

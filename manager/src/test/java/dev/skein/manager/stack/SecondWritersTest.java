@@ -11,6 +11,7 @@ import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.review.Consent;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.CreateServiceRequest;
@@ -314,6 +315,30 @@ class SecondWritersTest extends StackWorld {
     consent = Consent.parse("none");
     restart("db");
     create(startFirst(writer("web", 2, kind)).setVolumeTogether(true));
+  }
+
+  @Test
+  void aRenameThatLeavesTheOldWriterRunningNeedsConsent() throws Rejection {
+    var spec = writer("db", 1, "data").putLabels(Stacks.LABEL, "blog");
+    create(spec);
+    assertThatThrownBy(() -> create(spec.setName("postgres")))
+        .hasMessageContaining("skein.accept-losses=second-writer");
+
+    var worker = spec.clone().setName("worker");
+    worker.getTaskTemplateBuilder().getContainerSpecBuilder().addArgs("work");
+    create(worker);
+    removeByHand("db");
+    create(spec);
+  }
+
+  @Test
+  void aGlobalServiceMayCallItsPathAShare() throws Rejection {
+    var spec = writer("agent", 1, "bind");
+    spec.getModeBuilder().getGlobalBuilder();
+    create(spec);
+    update("agent", it -> it.setVolumeRoaming(true));
+
+    assertThat(nodes("agent")).containsExactlyInAnyOrder("a", "b");
   }
 
   private static ServiceSpec.Builder startFirst(ServiceSpec.Builder spec) {

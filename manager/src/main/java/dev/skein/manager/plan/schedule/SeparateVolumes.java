@@ -3,6 +3,7 @@ package dev.skein.manager.plan.schedule;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.WorkloadGroups;
+import dev.skein.manager.volume.state.AbandonedVolumes;
 import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.WrittenFiles;
 import dev.skein.model.replica.VolumeSharing;
@@ -56,12 +57,16 @@ final class SeparateVolumes {
     var hasOtherClaim = false;
     for (var claim : node.getVolumeClaimsList()) {
       var owner = isPinned ? state.serviceByName(claim.getService()) : null;
-      if (owner != null) {
-        var isOwn =
-            owner.getId().equals(service.getId()) && claim.getSlotsList().contains(task.getSlot());
-        var sources = others.getOrDefault(owner.getId(), Set.of());
-        hasOwnClaim |= isOwn && (sources.isEmpty() || sources.contains(claim.getVolume()));
-        hasOtherClaim |= !isOwn && sources.contains(claim.getVolume());
+      if (owner == null) {
+        continue;
+      }
+      var isContested = others.getOrDefault(owner.getId(), Set.of()).contains(claim.getVolume());
+      for (var slot : claim.getSlotsList()) {
+        if (!AbandonedVolumes.isReleased(owner, slot, node)) {
+          var isOwn = owner.getId().equals(service.getId()) && slot == task.getSlot();
+          hasOwnClaim |= isOwn && (isContested || !others.containsKey(service.getId()));
+          hasOtherClaim |= !isOwn && isContested;
+        }
       }
     }
     return ((hasOtherClaim && !hasOwnClaim) || others.keySet().stream().anyMatch(isOnNode))

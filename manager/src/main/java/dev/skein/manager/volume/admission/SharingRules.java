@@ -97,7 +97,7 @@ public final class SharingRules {
       case UNDECLARED -> grows && (slots < 2 || isAmbiguous);
       case SHARED -> isAmbiguous || slots < 2;
       // --volume-roaming turns a path into a share, and must remain a way out of an outage.
-      case PER_SLOT, PER_NODE -> !isShare || grows || !VolumeSharing.spreads(spec);
+      case PER_SLOT, PER_NODE -> !isShare || grows;
     };
   }
 

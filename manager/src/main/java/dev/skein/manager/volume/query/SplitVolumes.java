@@ -5,6 +5,7 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_VOLUME_SPLIT;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.volume.state.AbandonedVolumes;
 import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.SharingAdvice;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
@@ -88,6 +89,7 @@ public final class SplitVolumes {
           .flatMap(claim -> claim.getSlotsList().stream())
           .filter(slot ->
               state.tasksOfSlot(service.getId(), slot).stream().anyMatch(TaskStates::isLive))
+          .filter(slot -> !AbandonedVolumes.isReleased(service, slot, node))
           .forEach(slot -> homes.put(slot, node));
     }
     return homes;

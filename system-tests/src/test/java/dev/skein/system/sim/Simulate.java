@@ -13,7 +13,7 @@ import java.util.stream.LongStream;
 /// Runs simulated clusters on all processors: `simulate --seeds N [--from S]`. Reports its progress
 /// and speed, and how to replay each failed seed. Exits with 1 if a seed broke an invariant.
 /// `simulate --trace S` runs one seed and prints each change. [SimulateMonths] does the same for
-/// `--months N` and `--trace-month S`.
+/// `--months N` and `--trace-month S`, and [SimulateCareless] for `--careless`.
 @RealTime
 public final class Simulate {
   /// Stop after this many failures.
@@ -40,6 +40,9 @@ public final class Simulate {
   }
 
   private static int run(String[] args, PrintStream out) {
+    if (args.length > 0 && args[0].equals("--careless")) {
+      return SimulateCareless.run(List.of(args).subList(1, args.length), out);
+    }
     long seeds = 100;
     long months = -1;
     long from = 0;
@@ -62,6 +65,7 @@ public final class Simulate {
       if (value < 0) {
         out.println(
             "usage: simulate [--seeds N | --months N] [--from S] | --trace S | --trace-month S");
+        out.println(SimulateCareless.USAGE);
         return 2;
       }
     }
@@ -86,7 +90,7 @@ public final class Simulate {
     return failures.isEmpty() ? 0 : 1;
   }
 
-  private static String progress(long done, long seeds, long nanos) {
+  static String progress(long done, long seeds, long nanos) {
     var seconds = Math.max(nanos, 1) / 1e9;
     return "%d of %d seeds in %.0f s: %.1f/s".formatted(done, seeds, seconds, done / seconds);
   }
@@ -103,7 +107,7 @@ public final class Simulate {
     }
   }
 
-  private static long number(String text) {
+  static long number(String text) {
     try {
       return Long.parseLong(text);
     } catch (NumberFormatException notANumber) {

@@ -95,6 +95,7 @@ public final class SimulatedCluster {
   private final boolean hasMachines;
   private final boolean hasRoutes;
   private final boolean isScripted;
+  private final @Nullable SimulatedStorage storage;
   private final IdleInvariants whenIdle = new IdleInvariants();
   private final TreeMap<String, SimulatedWorker> workers = new TreeMap<>();
   private @Nullable Consumer<String> trace;
@@ -124,7 +125,9 @@ public final class SimulatedCluster {
     NONE,
     WITH_STANDBYS,
     /// Tasks then write to their volumes only when they start.
-    WITHOUT_STANDBYS
+    WITHOUT_STANDBYS,
+    /// A [CarelessRun], which has its own checks and no networks.
+    CARELESS
   }
 
   SimulatedCluster(long seed, Function<IdSource, List<Planner>> planners, Script script) {
@@ -137,7 +140,8 @@ public final class SimulatedCluster {
     hasRoutes = seed % 1_000 >= 200;
     var random = new SplittableRandom(seed);
     this.planners = planners;
-    this.hasNetworks = isScripted || isSmall || SimulatedNetworks.areIn(seed);
+    var isCareless = script == Script.CARELESS;
+    this.hasNetworks = !isCareless && (isScripted || isSmall || SimulatedNetworks.areIn(seed));
     this.chance = new Chance(random.split());
     this.ids = new IdSource(random.split());
     this.singletonChance = new Chance(random.split());
@@ -148,6 +152,7 @@ public final class SimulatedCluster {
     this.standbys = new SimulatedStandbys(this, time, chance, ids);
     this.stacks =
         !isScripted && SimulatedStacks.areIn(seed) ? new SimulatedStacks(this, chance, ids) : null;
+    this.storage = isCareless ? new SimulatedStorage(this) : null;
     log.read(this::committed);
     this.small = isSmall ? new SmallCluster(this) : null;
   }
@@ -408,6 +413,11 @@ public final class SimulatedCluster {
     return leader == null ? Duration.between(leaderLostAt, time.now()) : Duration.ZERO;
   }
 
+  /// Replaces the state, as a restore of the cluster does. There must be no leader.
+  void restore(ClusterState restored) {
+    log.restore(restored);
+  }
+
   private void elect() {
     elect(new Takeover(false, ""));
   }
@@ -581,6 +591,11 @@ public final class SimulatedCluster {
     return small;
   }
 
+  /// Null unless the cluster is that of a [CarelessRun].
+  @Nullable SimulatedStorage storage() {
+    return storage;
+  }
+
   /// Whether the cluster has stopped drawing faults of its own.
   boolean isCalm() {
     return calm;
@@ -707,6 +722,11 @@ public final class SimulatedCluster {
     if (trace != null) {
       Trace.lines(commit, time.now()).forEach(trace);
     }
+    if (storage != null) {
+      volumeJobs.check(commit);
+      commit.changes().forEach(this::leaveIfRemoved);
+      return;
+    }
     CommitInvariants.check(commit);
     HealthInvariants.check(commit, (node, task) -> worker(node).wasHealthy(task));
     restarts.check(commit, node -> worker(node).isAwaited());
@@ -735,6 +755,9 @@ public final class SimulatedCluster {
   }
 
   private void planned(List<ChangeSet> sets) {
+    if (storage != null) {
+      return;
+    }
     var step = PlannedStep.of(state(), sets);
     writers.check(step);
     successors.check(step, task -> worker(task.getNodeId()).isRunning(task.getId()));
@@ -763,7 +786,7 @@ public final class SimulatedCluster {
 
   private void idle() {
     var present = leader;
-    if (present == null) {
+    if (present == null || storage != null) {
       return;
     }
     whenIdle.check(log.state());

@@ -66,6 +66,7 @@ final class SimulatedDisk {
 
   static final class Copy {
     final Data data;
+    final Markers markers = new Markers();
     int writes;
     @Nullable String sealedBy;
 

@@ -212,6 +212,10 @@ final class SimulatedJobExecutor {
           } else {
             disk.take(step, job, name);
           }
+          var storage = cluster.storage();
+          if (storage != null) {
+            storage.copyMarkers(worker, step, job, name);
+          }
         }
       }
     } catch (IOException e) {

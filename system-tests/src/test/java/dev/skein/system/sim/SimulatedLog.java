@@ -26,8 +26,8 @@ final class SimulatedLog {
 
   private final SimulatedTime time;
   private final Chance chance;
-  private final InMemoryStore store = new InMemoryStore();
-  private final Watch watch = store.watch();
+  private InMemoryStore store = new InMemoryStore();
+  private Watch watch = store.watch();
   private final ArrayDeque<Entry> underWay = new ArrayDeque<>();
   private final List<Consumer<Commit>> readers = new ArrayList<>();
   private final List<Consumer<Commit>> followers = new ArrayList<>();
@@ -76,6 +76,14 @@ final class SimulatedLog {
       }
     }
     underWay.clear();
+  }
+
+  /// Starts a new log from a restored state.
+  void restore(ClusterState restored) {
+    term++;
+    underWay.clear();
+    store = new InMemoryStore(restored);
+    watch = store.watch();
   }
 
   /// Proposes a change set in a term. Reports the outcome only while that term lasts.

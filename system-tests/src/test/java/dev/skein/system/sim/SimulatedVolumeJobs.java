@@ -123,7 +123,7 @@ final class SimulatedVolumeJobs {
   /// A switch gives the data to the target, which must have all of it.
   void check(Commit commit) {
     for (var job : switched(commit)) {
-      if (job.getSourceLost()) {
+      if (job.getSourceLost() || job.getSourceNodeId().isEmpty()) {
         // Nothing can keep a lost node from its copy until it returns.
         continue;
       }

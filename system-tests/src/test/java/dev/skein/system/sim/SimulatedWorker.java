@@ -93,6 +93,7 @@ final class SimulatedWorker {
   private boolean powered = true;
   private boolean awaited;
   private Instant inActionSince = Instant.MIN;
+  private Instant connectedSince = Instant.MIN;
 
   /// @param address the node's IP address
   SimulatedWorker(
@@ -183,7 +184,10 @@ final class SimulatedWorker {
   }
 
   void reportVolumes() {
-    var names = NodeVolumeNames.newBuilder().addAllWithData(volumes.volumes.keySet()).build();
+    reportVolumes(NodeVolumeNames.newBuilder().addAllWithData(volumes.volumes.keySet()).build());
+  }
+
+  void reportVolumes(NodeVolumeNames names) {
     if (!names.equals(description.getVolumes())) {
       describe(description.toBuilder().setVolumes(names));
     }
@@ -263,6 +267,11 @@ final class SimulatedWorker {
 
   boolean isConnected() {
     return heartbeat != null;
+  }
+
+  /// Whether the node has been able to reach a leader at all times since then.
+  boolean isConnectedSince(Instant since) {
+    return isConnected() && !isCutOff() && !connectedSince.isAfter(since);
   }
 
   /// Whether the agent has the task.
@@ -463,6 +472,7 @@ final class SimulatedWorker {
   }
 
   void cutOff(boolean cut) {
+    connectedSince = cutOff ? time.now() : connectedSince;
     cutOff = cut;
     awaited &= !cut;
   }
@@ -645,6 +655,7 @@ final class SimulatedWorker {
           heartbeat = period;
           var of = session;
           if (first && of != null) {
+            connectedSince = time.now();
             time.after(period, () -> beat(of));
           }
         }
@@ -707,10 +718,14 @@ final class SimulatedWorker {
       later(Duration.ofMillis(500), () -> run(task, what));
       return;
     }
+    var storage = cluster.storage();
     switch (what) {
       case PREPARE -> pull(taskId, slowRegistry ? chance.between(1, 20) : 0);
       case START -> {
-        var names = VolumeLocator.volumesOf(task.spec());
+        var names =
+            storage == null
+                ? VolumeLocator.volumesOf(task.spec())
+                : SimulatedStorage.volumesOf(task);
         if (host.isPaused() || !leases.mayStart(task.assignment().getTask(), names)) {
           awaitLease(task, time.now().plus(StandbySettings.LEASE));
           return;
@@ -735,6 +750,9 @@ final class SimulatedWorker {
           writers.start(taskId, names);
         } else if (task.assignment().getTask().getSingleton()) {
           leases.publish();
+        }
+        if (storage != null) {
+          storage.mount(this, task);
         }
         tell(taskId, started, chance.millis(1, 100));
         var arguments = task.spec().getContainerSpec().getArgsList();
@@ -765,7 +783,12 @@ final class SimulatedWorker {
               taskId,
               new TaskEvent.NextImagesFetched(task.assignment().getTask().getNextImages(), ""),
               chance.millis(1, 2_000));
-      case STOP -> stop(taskId, chance.millis(1, 2_000));
+      case STOP -> {
+        if (storage != null && isRunning(taskId)) {
+          storage.oracle().recordStop(taskId);
+        }
+        stop(taskId, chance.millis(1, 2_000));
+      }
       case REMOVE -> {
         processes.remove(taskId);
         migrator.remove(taskId);

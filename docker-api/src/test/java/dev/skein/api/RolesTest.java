@@ -149,6 +149,7 @@ class RolesTest {
       service.edit        | 403 403     200/404 200 | $S_web | {}
       secret.edit         | 403 403     400/404 400 | $S_key | {}
       service.promote     | 403 403     400/404 400 | $S_web?version=$SERVICE_VERSION
+      service.abandon     | 403 403     400/404 400 | $S_web?slot=1
       service.stop        | 403 403     200/404 200 | $S_web | {}
       service.start       | 403 403     200/404 200 | $S_web | {}
       stack.stop          | 403 403     200/404 200 | $S | {}

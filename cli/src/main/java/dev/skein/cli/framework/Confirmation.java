@@ -62,6 +62,14 @@ public final class Confirmation {
     client.require(consent.withTypes(types));
   }
 
+  /// Makes a command without [#ACCEPT_LOSSES] ask a user at a terminal before it causes losses.
+  public static void askAboutLosses(CommandContext context, EngineClient client) {
+    if (context.terminal()) {
+      client.require(
+          LossConsent.asking(losses -> canAsk(context) && confirm(context, losses, false)));
+    }
+  }
+
   /// Whether [#FORCE] is given, or the user answers yes.
   public static boolean ask(CommandContext context, Arguments arguments, String warning)
       throws IOException {

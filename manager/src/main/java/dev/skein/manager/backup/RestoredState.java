@@ -8,10 +8,8 @@ import dev.skein.manager.migration.Migration;
 import dev.skein.manager.stack.ExpiringStacks;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
-import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.node.NodeStates;
-import dev.skein.model.volume.BackupSettings;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.ChangeSet;
@@ -22,7 +20,6 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Restoration;
 import dev.skein.proto.v1.RestoreRequest;
-import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
@@ -39,9 +36,7 @@ import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
 
 /// Turns a backup into the restored swarm's first state, with one new node as the only manager.
 /// Does no I/O.
@@ -98,10 +93,9 @@ public final class RestoredState {
   /// dropped nodes. A reboot is forgotten, and so is its drain.
   ///
   /// @param cluster from [#cluster]
-  /// @param self the new manager. It inherits labels, availability and volume claims from the node
-  ///   whose place it takes. Replicas with a backup setting wait for their former node instead, and
-  ///   for a dropped one, because an empty volume would be backed up over their history. After a
-  ///   restore from a repository, all replicas with volumes wait.
+  /// @param self the new manager. It inherits labels and availability from the node whose place it
+  ///   takes. Replicas with data wait for that node, as for a dropped one, until a machine reports
+  ///   that it has the node's volumes.
   /// @throws IOException if the state has no room for the new manager
   public static ClusterState of(
       ClusterBackup backup, RestoreRequest request, Cluster cluster, Node self) throws IOException {
@@ -114,23 +108,14 @@ public final class RestoredState {
       var node = Reboots.undrained(holder, Reboots.of(backup.state()));
       var isMember = backup.state().node(node.getId()) != null;
       var replaced = isMember && isReplaced(node, self);
-      var awaited = List.<VolumeClaim>of();
-      if (replaced || request.getDropNodes()) {
-        awaited = request.hasSource() ? node.getVolumeClaimsList() : backedUp(backup.state(), node);
-      }
-      if (!awaited.isEmpty()) {
-        restored =
-            VolumeClaimHolders.withRemoved(
-                restored, node.toBuilder().clearVolumeClaims().addAllVolumeClaims(awaited).build());
+      if ((replaced || request.getDropNodes()) && node.getVolumeClaimsCount() > 0) {
+        restored = VolumeClaimHolders.withRemoved(backup.state(), restored, node);
       }
       if (!isMember) {
         continue;
       }
       if (replaced) {
         replacedIds.add(node.getId());
-        node.getVolumeClaimsList().stream()
-            .filter(Predicate.not(awaited::contains))
-            .forEach(heir::addVolumeClaims);
         heir.getSpecBuilder().putAllLabels(node.getSpec().getLabelsMap());
         if (request.getAvailability() == NodeAvailability.NODE_AVAILABILITY_UNSPECIFIED) {
           heir.getSpecBuilder().setAvailability(node.getSpec().getAvailability());
@@ -169,28 +154,6 @@ public final class RestoredState {
       throw new IOException("the backup can't be restored: " + reason);
     }
     return applied.state();
-  }
-
-  /// Returns the node's claims for the services whose volumes there have a backup or standby
-  /// setting.
-  private static List<VolumeClaim> backedUp(ClusterState state, Node node) {
-    var services =
-        VolumeGroup.allOn(state, node.getId()).stream()
-            .flatMap(group ->
-                group.claims().stream().anyMatch(claim -> hasSetting(state, claim))
-                    ? group.claims().stream()
-                    : Stream.empty())
-            .map(VolumeClaim::getService)
-            .toList();
-    return node.getVolumeClaimsList().stream()
-        .filter(claim -> services.contains(claim.getService()))
-        .toList();
-  }
-
-  private static boolean hasSetting(ClusterState state, VolumeClaim claim) {
-    var service = state.serviceByName(claim.getService());
-    return service != null
-        && (BackupSettings.isSet(service.getSpec()) || service.getSpec().hasStandby());
   }
 
   /// The lost swarm may have continued a job. Undoing a move or a restore could then unseal an

@@ -230,10 +230,11 @@ final class CopyStoryTest {
         .contains("leaving stops db.1", "--move-volumes");
     assertThat(cli.run(words("node rm --force w1")).err()).contains("db.1 has its data");
 
-    String[] waysOut = {"skein volume restore --lost w1", "--volume-roaming db"};
+    String[] waysOut = {"skein volume restore --lost w1", "skein volume abandon db.1"};
     assertThat(cli.fails(words("service scale db=1"))).contains(waysOut);
     assertThat(cli.fails(words("service update --env-add A=b db"))).contains(waysOut);
     assertThat(new Docker(manager).fails(words("service scale db=1"))).contains(waysOut);
-    cli.ok(words("service update --volume-roaming db"));
+    cli.ok(words("volume abandon db.1"));
+    Tasks.awaitRunning(manager, "db", 1);
   }
 }

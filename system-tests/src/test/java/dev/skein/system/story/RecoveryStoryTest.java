@@ -266,7 +266,8 @@ final class RecoveryStoryTest {
     assertThat(ok("volume ls -q")).doesNotContain("cache");
 
     ok("node update --label-add disk=ssd m1");
-    ok("service update -d --backup-rm --volume-roaming cache");
+    ok("volume abandon cache.1");
+    Await.soon("cache runs", () -> assertThat(ok("volume ls -q")).contains("cache"));
     assertThat(restore(copy).ok().out()).contains("The swarm is back");
     assertThat(page()).contains("<li>Before the fire</li>");
     Await.soon("db has its data", () -> assertThat(ok("service logs db")).contains("starts: 2"));

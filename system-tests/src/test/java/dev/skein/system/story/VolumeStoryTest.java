@@ -207,7 +207,7 @@ final class VolumeStoryTest {
   void aReplicaWaitsForItsVolumeUntilItMayRoam() throws Exception {
     cli.ok(words("node update --availability drain w1"));
     awaitOutput("service ps --no-trunc db", "waiting for node w1, which has its volume");
-    assertThat(cli.run(words("service explain db")).out()).contains("--volume-roaming");
+    assertThat(cli.run(words("service explain db")).out()).contains("skein volume abandon");
 
     cli.ok(words("service update -d --volume-roaming db"));
 

@@ -24,6 +24,7 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import java.io.IOException;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// `skein node …`
 public final class NodeCommands {
@@ -108,7 +109,10 @@ public final class NodeCommands {
                     "How long a drain moves tasks gradually to keep services available; 0s moves"
                         + " all tasks immediately")
                 .byDefault("10m"),
-            Flag.bool("move-volumes", "Move volumes with their replicas during this drain"),
+            Flag.bool(
+                "move-volumes",
+                "Move volumes with their replicas, if this drain, role or labels take them off the"
+                    + " node"),
             Flag.choice("role", "Node role", "worker", "manager"),
             Flag.pairs("label-add", "Add or update a label (KEY=VALUE)"),
             Flag.list("label-rm", "list", "Remove a label by key"),
@@ -142,8 +146,11 @@ public final class NodeCommands {
     arguments.copy("availability", spec, "Availability");
     arguments.copy("drain-deadline", spec, "DrainDeadline");
     arguments.copy("move-volumes", spec, "MoveVolumes");
-    if (arguments.is("move-volumes") && !Json.text(spec, "Availability").equals("drain")) {
-      throw new FailureException("--move-volumes is for a drain: add --availability drain");
+    if (arguments.is("move-volumes")
+        && !Json.text(spec, "Availability").equals("drain")
+        && Stream.of("role", "label-add", "label-rm").noneMatch(arguments::has)) {
+      throw new FailureException(
+          "--move-volumes is for a drain, or a change of role or labels: add --availability drain");
     }
     arguments.copy("role", spec, "Role");
     SwarmCommands.addEphemeral(spec, arguments);
@@ -180,6 +187,7 @@ public final class NodeCommands {
             return NodeRemoval.run(context, arguments);
           }
           try (EngineClient client = context.client()) {
+            Confirmation.askAboutLosses(context, client);
             return ForEachArgument.removing("/nodes").run(context, arguments, client);
           }
         });

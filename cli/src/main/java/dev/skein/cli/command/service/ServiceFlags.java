@@ -48,7 +48,7 @@ public final class ServiceFlags {
   private static final String UPDATE_ORDER =
       """
       mode image args publish route network alias endpoint-mode env label container-label constraint
-      placement-pref secret config schedule schedule-timezone schedule-timeout concurrency schedule-rm
+      move-volumes placement-pref secret config schedule schedule-timezone schedule-timeout concurrency schedule-rm
       """;
 
   private ServiceFlags() {}
@@ -71,7 +71,8 @@ public final class ServiceFlags {
             "mount volume-roaming volume-together keep-disk backup-*"),
         new FlagGroup("Standby and failover options", "standby*"),
         new FlagGroup(
-            "Placement options", "constraint placement-* replicas-max-per-node workload*"),
+            "Placement options",
+            "constraint move-volumes placement-* replicas-max-per-node workload*"),
         new FlagGroup(
             "Resource options", "limit-* reserve-* generic-resource ulimit shm-size oom-score-adj"),
         new FlagGroup("Health check options", "health-* no-healthcheck"),
@@ -135,6 +136,7 @@ public final class ServiceFlags {
     flags.addAll(SecretAndConfigFlags.update());
     flags.addAll(VmFlags.update());
     flags.addAll(List.of(ScheduleFlags.REMOVE, VolumeBackupFlags.REMOVE));
+    flags.add(Flag.bool("move-volumes", "Move volumes off the nodes that the constraints exclude"));
     flags.add(Flag.bool("force", "Replace all tasks even if nothing changed"));
     flags.add(Flag.bool("rollback", "Roll back to the previous specification"));
     return sorted(flags, UPDATE_ORDER);

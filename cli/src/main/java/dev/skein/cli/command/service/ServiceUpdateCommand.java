@@ -84,7 +84,8 @@ public final class ServiceUpdateCommand {
               if (mayCostData(spec, arguments)) {
                 // Here --force replaces the tasks, and skips no prompt. With --strict, the leader's
                 // refusal comes in place of one.
-                postAfterPreview(context, client, query(read), spec, arguments.is("strict"));
+                var update = query(read).withSwitch("moveVolumes", arguments.is("move-volumes"));
+                postAfterPreview(context, client, update, spec, arguments.is("strict"));
               } else {
                 post(context, client, read, spec, false);
               }
@@ -97,7 +98,8 @@ public final class ServiceUpdateCommand {
   /// A constraint or a mount can part a replica from its data, and any change can discard a disk.
   private static boolean mayCostData(JsonObject spec, Arguments arguments) {
     JsonObject template = Json.object(spec, "TaskTemplate");
-    return Stream.of("constraint-add", "mount-add", "mount-rm").anyMatch(arguments::has)
+    return Stream.of("constraint-add", "move-volumes", "mount-add", "mount-rm")
+            .anyMatch(arguments::has)
         || TemplateRuntime.of(template) == RuntimeKind.VM
         || Json.flag(template, "ContainerSpec.System");
   }
@@ -153,7 +155,12 @@ public final class ServiceUpdateCommand {
       JsonObject spec,
       boolean skipsPrompt)
       throws IOException {
-    String preview = "/skein/v1" + update.toString().replaceFirst("/update\\?.*", "/preview");
+    String preview =
+        "/skein/v1"
+            + update
+                .toString()
+                .replaceFirst("/update\\?version=\\d*&?", "/preview?")
+                .replaceFirst("\\?$", "");
     List<String> told = Json.texts(client.post(preview, spec), "Warnings");
     if (Confirmation.confirm(context, told, skipsPrompt)) {
       client.told(told);

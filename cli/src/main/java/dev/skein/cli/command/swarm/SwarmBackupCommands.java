@@ -154,10 +154,7 @@ final class SwarmBackupCommands {
             SwarmCommands.DATA_ADDRESS,
             SwarmCommands.LISTEN,
             SwarmCommands.AVAILABILITY,
-            Flag.bool(
-                "drop-nodes",
-                "Remove and lock out the previous nodes; services without configured backups"
-                    + " start with empty volumes"),
+            Flag.bool("drop-nodes", "Remove and lock out the previous nodes"),
             Flag.bool(
                 "revoke-tokens", "Revoke the API tokens in the backup, which otherwise stay valid"),
             Flag.duration(
@@ -187,12 +184,6 @@ final class SwarmBackupCommands {
       return new SwarmRepositoryCommands(context, arguments, client).restore(options);
     }
     BackupFile file = file(arguments);
-    if (arguments.is("drop-nodes") && !arguments.has("availability")) {
-      context.warn(
-          "replicas start without the volumes of the dropped nodes, unless their service has a"
-              + " backup setting. With --availability pause, they wait until you have put their"
-              + " data back.");
-    }
     JsonObject restored = file.restore(client, passphrase(arguments, false), options);
     String id = Json.text(restored, "NodeID");
     printRestored(context, client, id, Json.text(restored, "CreatedAt"));
@@ -248,7 +239,12 @@ final class SwarmBackupCommands {
         Once the lost nodes are removed or down, and the nodes that are to run these replicas are
         active, restore the volumes from their latest backups:
 
-            skein volume restore --all-lost\
+            skein volume restore --all-lost
+
+        A replica also starts once the machine with its data has joined, or is this one. Replicas
+        with bind mounts wait too: see 'skein service ps'. To start one without its data:
+
+            skein volume abandon SERVICE.SLOT\
         """);
   }
 

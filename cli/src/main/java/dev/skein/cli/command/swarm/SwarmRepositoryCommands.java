@@ -113,7 +113,7 @@ final class SwarmRepositoryCommands {
           """
           The swarm runs, but not all of it is back. Join the nodes that replicas need, give them \
           their labels, and repeat this command. A replica without a backup waits until you let it \
-          start empty: skein service update --backup-rm --volume-roaming SERVICE\
+          start empty: skein volume abandon SERVICE.SLOT\
           """);
     }
     await(Duration.ofNanos(arguments.number("timeout", RUNNING_WITHIN.toNanos())), this::unsettled);

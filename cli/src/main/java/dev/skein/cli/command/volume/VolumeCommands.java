@@ -43,6 +43,7 @@ public final class VolumeCommands {
         new Entry(
             "move", "Move a volume and its replicas to another node", VolumeMoveCommands::move),
         new Entry("failover", "Fail over a replica to its standby", VolumeFailoverCommand::command),
+        new Entry("abandon", "Let a replica start without its data", VolumeAbandonCommand::command),
         new Entry(
             "checkpoint",
             "Create a local point-in-time copy of volumes",

@@ -20,6 +20,7 @@ import dev.skein.api.operation.Operation;
 import dev.skein.api.operation.Quirk;
 import dev.skein.api.operation.ReplyFormat;
 import dev.skein.api.operation.WarningsReply;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.FailedLookup;
 import dev.skein.model.service.SpecDefaults;
 import dev.skein.proto.v1.ConvergenceRequest;
@@ -28,6 +29,7 @@ import dev.skein.proto.v1.CreateServiceResponse;
 import dev.skein.proto.v1.CreatedService;
 import dev.skein.proto.v1.ExplainServiceRequest;
 import dev.skein.proto.v1.ExplainServiceResponse;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.Service;
@@ -62,17 +64,20 @@ public record ServiceEndpoints(
         operation("GET /services/{id}?insertDefaults", "service.inspect", VIEW)
             .forDocker(Quirk.SHOWS_DISCOVERY_ADDRESSES, Quirk.PAUSES_FAILED_JOBS)
             .answers(ReplyFormat.view(Service.class), this::inspect),
-        operation("POST /services/{id}/update?version&rollback", "service.update", DEPLOY)
+        operation(
+                "POST /services/{id}/update?version&rollback&moveVolumes", "service.update", DEPLOY)
             .takes(ServiceSpec.class, ServiceEndpoints::spec)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS, Quirk.KEEPS_OWN_FIELDS)
             .answers(UpdateWarnings.class, this::update),
-        operation("POST /skein/v1/services/{id}/preview", "service.preview", DEPLOY)
+        operation("POST /skein/v1/services/{id}/preview?moveVolumes", "service.preview", DEPLOY)
             .takes(ServiceSpec.class, ServiceEndpoints::spec)
             .audited(AuditMode.NEVER)
             .answers(UpdateWarnings.class, this::preview),
         operation("POST /skein/v1/services/{id}/promote?version", "service.promote", DEPLOY)
             .answers(
                 UpdateWarnings.class, request -> send(request, change(request).setPromote(true))),
+        operation("POST /skein/v1/services/{id}/abandon?slot", "service.abandon", DEPLOY)
+            .answers(UpdateWarnings.class, this::abandon),
         operation("DELETE /services/{id}", "service.remove", DEPLOY)
             .answers(ReplyFormat.view(UpdateWarnings.class), this::remove),
         operation("GET /skein/v1/services/{id}/explain", "service.explain", VIEW)
@@ -183,6 +188,7 @@ public record ServiceEndpoints(
       throws StatusException, InterruptedException {
     var update =
         change(request)
+            .setMoveVolumes(movesVolumes(request))
             .setRegistryAuth(RegistryEndpoints.auth(request))
             .setKeepBeyondDocker(request.has(Quirk.KEEPS_OWN_FIELDS));
     var rollback = request.query("rollback");
@@ -229,9 +235,37 @@ public record ServiceEndpoints(
         UpdateServiceRequest.newBuilder()
             .setRef(request.parameter("id"))
             .setSpec(request.body())
+            .setMoveVolumes(movesVolumes(request))
             .setRegistryAuth(RegistryEndpoints.auth(request));
     var warnings = control.call().previewServiceUpdate(update.build()).getWarningsList();
     return UpdateWarnings.newBuilder().addAllWarnings(warnings).build();
+  }
+
+  private boolean movesVolumes(ApiRequest<?> request) {
+    var moves = request.flag("moveVolumes");
+    if (moves) {
+      requireUpgradedManagers("--move-volumes");
+    }
+    return moves;
+  }
+
+  private UpdateWarnings abandon(ApiRequest<?> request) throws StatusException {
+    var slot = request.count("slot");
+    if (slot == null) {
+      throw badRequest("name the replica with the parameter 'slot'");
+    }
+    requireUpgradedManagers("volume abandon");
+    var update = UpdateServiceRequest.newBuilder().setRef(request.parameter("id"));
+    return send(request, update.addAbandonSlots(slot));
+  }
+
+  /// A leader of the previous release would ignore the request's new fields.
+  private void requireUpgradedManagers(String feature) {
+    var replica = node.replica();
+    var cluster = replica == null ? null : replica.cluster();
+    if (cluster != null && FeatureLevels.level(cluster) < Feature.FEATURE_SAFE_DEFAULTS_VALUE) {
+      throw badRequest("not all managers support " + feature + " yet: finish the upgrade first");
+    }
   }
 
   private static UpdateServiceRequest.Builder change(ApiRequest<?> request) {

@@ -88,7 +88,8 @@ public final class VolumeBoundReplicas {
     if (group == null) {
       return !isLive(task) || MigrationRules.misfit(state, task, node) == null;
     }
-    return targets.refusal(group, node, isLive(task) ? Migrations.TYPE : MOVE) == null;
+    return !node.getSpec().getEphemeral()
+        && targets.refusal(group, node, isLive(task) ? Migrations.TYPE : MOVE) == null;
   }
 
   /// Returns the task's move. The task's volumes count as the target node's from now on.

@@ -95,6 +95,10 @@ final class ChangeMerge {
   }
 
   private static Object groupOf(ObjectChange<?> change) {
+    // The volume claims of a removed node pass to the cluster's object.
+    if (change.is(Kinds.CLUSTER) || (change.is(Kinds.NODE) && change.isRemove())) {
+      return Kinds.CLUSTER;
+    }
     return change.object() instanceof Task task
         ? Slot.of(task).place()
         : new Key(change.kind(), change.id());

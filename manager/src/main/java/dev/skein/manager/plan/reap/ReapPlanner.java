@@ -10,10 +10,12 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.StackRuns;
 import dev.skein.manager.upgrade.state.Reboots;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.Service;
@@ -58,6 +60,9 @@ public final class ReapPlanner implements Planner {
         round.reapService(service);
       }
     }
+    if (round.cluster != null && !round.cluster.equals(state.cluster())) {
+      round.plan.update(round.cluster);
+    }
     return round.plan.build();
   }
 
@@ -93,10 +98,13 @@ public final class ReapPlanner implements Planner {
     private final Plan.Builder plan = Plan.builder();
     private final Set<String> removed = new HashSet<>();
     private final Map<String, Integer> removedOfService = new HashMap<>();
+    // With the volume claims of the nodes that this round removes.
+    private @Nullable Cluster cluster;
 
     Round(ClusterState state, Instant now) {
       this.state = state;
       this.now = now;
+      this.cluster = state.cluster();
       var asked = Defaults.taskHistory(state.clusterOrEmpty());
       // Once the cluster is half full, history must not take the place of tasks that are to run.
       this.history = state.tasks().size() > StateLimits.TASKS / 2 ? 1 : asked;
@@ -110,6 +118,9 @@ public final class ReapPlanner implements Planner {
         return;
       }
       if (isEphemeral(node) && !now.isBefore(removeAt(node))) {
+        if (cluster != null && VolumeClaimHolders.leavesClaims(state, node)) {
+          cluster = VolumeClaimHolders.withRemoved(state, cluster, node);
+        }
         plan.remove(node);
         return;
       }

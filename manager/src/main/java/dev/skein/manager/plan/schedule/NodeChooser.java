@@ -3,6 +3,7 @@ package dev.skein.manager.plan.schedule;
 import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotFailures;
+import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
@@ -26,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 /// 1. all nodes but the one with its local data, or the one on which its companions are to fit too,
 /// 2. nodes that a later service of its stack's deployment needs,
 /// 3. nodes on which its slot has failed repeatedly, the oldest failure first,
-/// 4. unhealthy nodes.
+/// 4. unhealthy nodes, and ephemeral ones if its data would pin it there.
 ///
 /// Each of these steps is a [SpreadTree], which consecutive tasks share where they can. Lives for
 /// one round.
@@ -36,7 +37,7 @@ final class NodeChooser {
   private final ClusterOccupancy occupancy;
   private final Instant now;
   private final Function<Predicate<Node>, SpreadTree> trees;
-  private final Predicate<Node> unhealthy;
+  private final Predicate<Node> unfit;
   private final boolean hasCompanions;
   private final Predicate<Node> needed;
   private final List<Predicate<Node>> commonSteps;
@@ -45,6 +46,7 @@ final class NodeChooser {
   private SpreadTree tree;
   // The slots that are in a crash loop, by the id of their node.
   private @Nullable Map<String, Set<Slot>> crashLoops;
+  private @Nullable Boolean isPinned;
 
   /// @param avoidsUnhealthy false if most nodes are unhealthy
   /// @param hasCompanions whether tasks of other services have to run on the same node
@@ -64,10 +66,13 @@ final class NodeChooser {
     this.occupancy = occupancy;
     this.now = now;
     this.trees = trees;
-    this.unhealthy = avoidsUnhealthy ? NodeConditions::isSick : _ -> false;
+    this.unfit =
+        node ->
+            (avoidsUnhealthy && NodeConditions.isSick(node))
+                || (node.getSpec().getEphemeral() && isPinned());
     this.hasCompanions = hasCompanions;
     this.needed = needed;
-    this.commonSteps = List.of(unhealthy.or(needed), unhealthy, _ -> false);
+    this.commonSteps = List.of(unfit.or(needed), unfit, _ -> false);
     this.steps = commonSteps;
     this.tree = trees.apply(commonSteps.getFirst());
   }
@@ -98,6 +103,14 @@ final class NodeChooser {
   /// Why the nodes have refused the task that [#place] could not place.
   FilterCounts refusals() {
     return tree.refusals();
+  }
+
+  private boolean isPinned() {
+    if (isPinned == null) {
+      var service = state.service(group.serviceId());
+      isPinned = service != null && Replicas.traits(state, service).isPinned();
+    }
+    return isPinned;
   }
 
   private void useStep(int number) {
@@ -131,7 +144,7 @@ final class NodeChooser {
     }
     for (var forgiven = 0; forgiven <= failed.size() && !failed.isEmpty(); forgiven++) {
       var rest = failed.subList(forgiven, failed.size());
-      var avoided = unhealthy.or(node -> rest.contains(node.getId()) || failsOthers(node, task));
+      var avoided = unfit.or(node -> rest.contains(node.getId()) || failsOthers(node, task));
       if (forgiven == 0) {
         own.add(avoided.or(needed));
       }

@@ -1,13 +1,17 @@
 package dev.skein.manager.volume.admission;
 
+import dev.skein.common.text.UserText;
 import dev.skein.manager.access.owner.OwnerWarnings;
 import dev.skein.manager.mutation.AdmissionResult;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.volume.state.AbandonedVolumes;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
+import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
@@ -68,7 +72,28 @@ public final class VolumeWarnings {
         }
       }
     }
+    for (var node : before.nodes().values()) {
+      if (after.node(node.getId()) == null && VolumeClaimHolders.heir(before, node) == null) {
+        warnings.addAll(lastCopies(before, node));
+      }
+    }
     return limited(warnings, "%d more replicas are parted from their volumes");
+  }
+
+  /// Names the data on a node that no replica uses. A volume of the same name elsewhere is no copy.
+  private static List<String> lastCopies(ClusterState state, Node node) {
+    var volumes = new TreeSet<>(node.getDescription().getVolumes().getWithDataList());
+    for (var group : VolumeGroup.allOn(state, node.getId())) {
+      if (!group.tasks().isEmpty()
+          || group.claims().stream().anyMatch(claim -> VolumeClaimHolders.isInUse(state, claim))) {
+        group.volumes().forEach(volumes::remove);
+      }
+    }
+    return volumes.isEmpty()
+        ? List.of()
+        : List.of(
+            "node %s has the only copy of volume %s, which no replica uses; the data stays on that machine, outside the cluster"
+                .formatted(NodeNames.of(node), UserText.some(volumes, NAMED_MAX)));
   }
 
   /// Replaces the end of a long list by a sentence with its length.

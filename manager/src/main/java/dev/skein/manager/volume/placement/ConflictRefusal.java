@@ -50,10 +50,6 @@ record ConflictRefusal(
               .formatted(
                   serviceCommand(first), DataRequests.MOVE_LABEL, first.service().getSpecVersion());
     }
-    var stuck =
-        obstacle == null
-            ? named
-            : named.stream().filter(each -> findObstacle(List.of(each)) != null).toList();
     return "nothing was changed, because %s has its data in the %s, and that node would violate the constraint '%s'%s. %s. %s"
         .formatted(
             first.replica(),
@@ -61,7 +57,7 @@ record ConflictRefusal(
             first.constraint(),
             conflicts.size() == 1 ? "" : " (%d more replicas too)".formatted(conflicts.size() - 1),
             move,
-            abandonAdvice(stuck.isEmpty() ? named : stuck, isOfNode));
+            abandonAdvice(named));
   }
 
   private @Nullable String findObstacle(List<Conflict> moved) {
@@ -73,15 +69,25 @@ record ConflictRefusal(
     }
   }
 
-  private static String abandonAdvice(List<Conflict> abandoned, boolean isOfNode) {
-    var some = abandoned.stream().limit(REPLICAS_NAMED).toList();
-    var slots = some.stream().map(each -> "" + each.slot()).collect(Collectors.joining(","));
-    return "To start without the data instead, first run \"skein volume abandon %s\"%s"
+  /// Names the replicas whose data can't move, or else all of them.
+  String abandonAdvice(List<Conflict> named) {
+    var stuck =
+        named.stream()
+            .filter(each -> findObstacle(List.of(each)) != null)
+            .limit(REPLICAS_NAMED)
+            .toList();
+    var some = stuck.isEmpty() ? named.stream().limit(REPLICAS_NAMED).toList() : stuck;
+    var first = some.getFirst();
+    var slots =
+        some.stream()
+            .filter(each -> each.service().equals(first.service()))
+            .map(each -> Integer.toString(each.slot()));
+    return "To start without the data instead, first run \"skein volume abandon %s\", or give service %s the label %s=%s"
         .formatted(
             some.stream().map(Conflict::replica).collect(Collectors.joining(" ")),
-            isOfNode
-                ? ""
-                : ", or add the service label %s=%s".formatted(DataRequests.ABANDON_LABEL, slots));
+            first.service().getSpec().getName(),
+            DataRequests.ABANDON_LABEL,
+            slots.collect(Collectors.joining(",")));
   }
 
   /// The services that share the volumes move along, so they must drop their old constraints first.

@@ -57,9 +57,7 @@ public final class ConstraintConflicts {
       }
       for (var conflict : find(after, service)) {
         var node = before.node(conflict.home().node().getId());
-        if (node != null
-            && violated(NodeRequirements.of(old), node).isEmpty()
-            && VolumeLocator.mayRun(after, service, conflict.slot())) {
+        if (node != null && violated(NodeRequirements.of(old), node).isEmpty()) {
           added.add(conflict);
         }
       }
@@ -84,7 +82,16 @@ public final class ConstraintConflicts {
             .toList();
     var changes = new ArrayList<>(update.changes());
     var warnings = new ArrayList<>(update.warnings());
-    for (var job : planMoves(after, conflicts, now)) {
+    List<VolumeJob> jobs;
+    try {
+      jobs = planMoves(after, conflicts, now);
+    } catch (Rejection e) {
+      throw Rejection.precondition(
+          "nothing was changed, because %s. %s",
+          e.getMessage(),
+          new ConflictRefusal(state, after, conflicts, now).abandonAdvice(conflicts));
+    }
+    for (var job : jobs) {
       changes.add(ChangeSets.create(Kinds.VOLUME_JOB, job));
       warnings.add(
           "%s has begun, and stops %s briefly; follow it with \"skein volume jobs\""
@@ -160,6 +167,7 @@ public final class ConstraintConflicts {
           var violated = violated(requirements, home.node());
           if (!violated.isEmpty()
               && !VolumeJobs.isLost(state, home.node().getId())
+              && VolumeLocator.mayRun(state, service, slot)
               && !home.isMoving(state, slot)) {
             conflicts.add(new Conflict(service, slot, home, violated));
           }

@@ -111,6 +111,7 @@ public final class StandbyTargets {
         .filter(node -> room(node) > roomBeyond)
         .sorted(
             Comparator.comparing((Node node) -> room(node) == 0)
+                .thenComparing(node -> node.getSpec().getEphemeral())
                 .thenComparing(node -> hasNamesake(group, node))
                 .thenComparing(node -> hasNoSpare && node.hasManagerStatus())
                 .thenComparingInt(node -> targets.copies(group, node))

@@ -6,6 +6,7 @@ import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -15,7 +16,8 @@ import org.jspecify.annotations.Nullable;
 /// The nodes that can hold volume claims: the members, and the removed nodes whose hosts may join
 /// again. Pure.
 public final class VolumeClaimHolders {
-  /// The room for all removed nodes in the cluster's object. The oldest are evicted.
+  /// The room for all removed nodes in the cluster's object. The oldest are evicted, first those
+  /// for which no replica waits.
   static final int REMOVED_BYTES_MAX = 192 << 10;
 
   /// A host that left without telling the managers may join again before they find it down.
@@ -77,23 +79,41 @@ public final class VolumeClaimHolders {
   }
 
   /// Returns the cluster's object with the claims of a node that is being removed, or null if it
-  /// keeps none. The disk of an ephemeral node is not expected back.
+  /// keeps none. Ephemeral nodes come and go, so they keep claims only if a replica needs them.
   public static @Nullable Cluster afterRemoval(ClusterState state, Node node) {
     var cluster = state.cluster();
-    if (cluster == null || node.getVolumeClaimsCount() == 0 || node.getSpec().getEphemeral()) {
-      return null;
-    }
-    return withRemoved(cluster, node);
+    return cluster == null || !leavesClaims(state, node) ? null : withRemoved(state, cluster, node);
+  }
+
+  /// Whether the claims of a node are kept after its removal.
+  public static boolean leavesClaims(ClusterState state, Node node) {
+    return node.getSpec().getEphemeral() ? isAwaited(state, node) : node.getVolumeClaimsCount() > 0;
+  }
+
+  private static boolean isAwaited(ClusterState state, Node node) {
+    return node.getVolumeClaimsList().stream().anyMatch(claim -> isInUse(state, claim));
+  }
+
+  /// Whether the claim's service exists, and is pinned by it.
+  public static boolean isInUse(ClusterState state, VolumeClaim claim) {
+    var service = state.serviceByName(claim.getService());
+    return service != null
+        && !service.getSpec().getVolumeRoaming()
+        && VolumeLocator.mounts(service, claim.getVolume());
   }
 
   /// The cluster's object with one more removed node.
-  public static Cluster withRemoved(Cluster cluster, Node node) {
-    var changed = cluster.toBuilder().addRemovedNodes(removed(node));
-    while (changed.getRemovedNodesList().stream().mapToInt(Node::getSerializedSize).sum()
-        > REMOVED_BYTES_MAX) {
-      changed.removeRemovedNodes(0);
+  public static Cluster withRemoved(ClusterState state, Cluster cluster, Node node) {
+    var nodes = new ArrayList<>(cluster.getRemovedNodesList());
+    nodes.add(removed(node));
+    while (nodes.stream().mapToInt(Node::getSerializedSize).sum() > REMOVED_BYTES_MAX) {
+      nodes.remove(
+          nodes.stream()
+              .filter(each -> !isAwaited(state, each))
+              .findFirst()
+              .orElse(nodes.getFirst()));
     }
-    return changed.build();
+    return cluster.toBuilder().clearRemovedNodes().addAllRemovedNodes(nodes).build();
   }
 
   private static Node removed(Node node) {

@@ -9,14 +9,17 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UpdateState;
+import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.state.Kinds;
@@ -151,7 +154,8 @@ class DataPlacementTest {
   @Test
   void aMoveWithoutATargetIsRefusedAndSaysWhy() {
     assertThatThrownBy(() -> updateAndMove(db("node.hostname==b")))
-        .hasMessageContaining("the constraint 'node.hostname==b' of service db does not hold");
+        .hasMessageContaining("the constraint 'node.hostname==b' of service db does not hold")
+        .hasMessageContaining("skein volume abandon db.1");
     assertThatThrownBy(() -> update(db("node.hostname==b")))
         .hasMessageContaining("skein volume abandon db.1")
         .hasMessageNotContaining("\"skein service update --move-volumes");
@@ -251,5 +255,87 @@ class DataPlacementTest {
         .hasMessageContaining("--move-volumes");
     assertThatThrownBy(() -> update(back.putLabels("skein.abandon-data", "db.1")))
         .hasMessageContaining("slot numbers");
+  }
+
+  private void makeEphemeral(String name) {
+    world.node(name, node -> node.setSpec(node.getSpec().toBuilder().setEphemeral(true)));
+  }
+
+  @Test
+  void theReplicaOfALostEphemeralNodeWaits() {
+    makeEphemeral("z");
+    world.nodeState("z", NodeState.NODE_STATE_DOWN).work().passWorking(Duration.ofHours(1));
+
+    assertThat(world.state().node("z")).isNull();
+    assertThat(node()).isEmpty();
+    assertThat(reason()).contains("\"skein volume abandon db.1\"");
+  }
+
+  @Test
+  void anEphemeralNodeWhoseDataNoReplicaAwaitsLeavesNoRecord() {
+    makeEphemeral("z");
+    world.update("db", spec -> spec.setVolumeRoaming(true)).drain("a");
+    world.nodeState("z", NodeState.NODE_STATE_DOWN).work().passWorking(Duration.ofHours(1));
+
+    assertThat(world.state().node("z")).isNull();
+    assertThat(world.state().clusterOrEmpty().getRemovedNodesList()).isEmpty();
+  }
+
+  @Test
+  void recordsThatNoReplicaNeedsMakeRoomFirst() throws Rejection {
+    removeZ();
+    var claim = VolumeClaim.newBuilder().setService("gone").setVolume("v".repeat(50_000));
+    for (var name : List.of("b", "c", "d", "e", "f")) {
+      world.node(name, node -> node.addVolumeClaims(claim.clone().addSlots(1)));
+      var request = RemoveNodeRequest.newBuilder().setRef(name).setForce(true);
+      command(new Mutation.RemoveNode(request.build()));
+    }
+
+    assertThat(world.state().clusterOrEmpty().getRemovedNodesList())
+        .map(Node::getId)
+        .containsExactly("z", "d", "e", "f");
+  }
+
+  @Test
+  void dataGoesToAnEphemeralNodeOnlyIfNoOtherCanTakeIt() {
+    makeEphemeral("a");
+    var selected = VolumeWorld.stateful("selected", "other");
+    selected.getTaskTemplateBuilder().getPlacementBuilder().addConstraints(ON_A);
+    world.create(VolumeWorld.stateful("free", "files")).create(World.replicated("web", 1)).work();
+    world.create(selected).work();
+
+    assertThat(world.slot("free", 1).getNodeId()).isEqualTo("z");
+    assertThat(world.slot("web", 1).getNodeId()).isEqualTo("a");
+    assertThat(world.slot("selected", 1).getNodeId()).isEqualTo("a");
+  }
+
+  @Test
+  void standbysAndMovesAvoidEphemeralNodes() throws Rejection {
+    makeEphemeral("a");
+    join("b");
+    world.update("db", spec -> spec.setStandby(StandbyConfig.getDefaultInstance())).work();
+    assertThat(move().getTargetNodeId()).isEqualTo("b");
+
+    updateZ(spec -> spec.removeLabels("disk").setMoveVolumes(true));
+    assertThat(world.state().objects(Kinds.VOLUME_JOB).values())
+        .map(VolumeJob::getTargetNodeId)
+        .containsExactly("b", "b");
+  }
+
+  @Test
+  void removingANodeNamesTheUnusedVolumes() throws Rejection {
+    world.node(
+        "z",
+        node -> {
+          node.getDescriptionBuilder()
+              .getVolumesBuilder()
+              .addWithData("archive")
+              .addWithData("data");
+          return node;
+        });
+
+    assertThat(removeZ())
+        .hasSize(2)
+        .anyMatch(warning -> warning.startsWith("node z has the only copy of volume archive,"));
   }
 }

@@ -180,7 +180,7 @@ class VolumeBackupPlannerTest {
   }
 
   @Test
-  void afterARestoreOfTheSwarmOnlyReplicasWithASettingWaitForTheirData() throws IOException {
+  void afterARestoreOfTheSwarmAllReplicasWaitForTheirData() throws IOException {
     world.create(stateful("reader", "data")).work().create(hourly("db", "data"));
     world.create(stateful("plain", "files")).work();
     var backup = ClusterBackup.of(world.state(), world.now());
@@ -196,8 +196,7 @@ class VolumeBackupPlannerTest {
 
       assertThat(VolumeClaimHolders.of(restored))
           .map(node -> node.getId() + " " + VolumeGroup.replicas(node.getVolumeClaimsList()))
-          .containsExactly(
-              request.getDropNodes() ? "new []" : "new [plain.1]", "z [reader.1, db.1]");
+          .containsExactly("new []", "z [reader.1, plain.1, db.1]");
       var claims = new VolumeClaimPlanner();
       assertThat(claims.plan(restored, DirtyKeys.everythingIn(restored), world.now()).changes())
           .as("the tasks of the former node take no claims back")

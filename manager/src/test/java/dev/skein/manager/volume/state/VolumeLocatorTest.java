@@ -17,6 +17,7 @@ import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ConvergenceRequest;
 import dev.skein.proto.v1.ConvergenceState;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRefusal;
 import dev.skein.proto.v1.NodeRemark;
@@ -200,7 +201,8 @@ class VolumeLocatorTest {
     assertThat(node(2)).isEqualTo("a");
     leave("z");
     assertThat(node(1)).isEmpty();
-    world.scale("db", 1).work();
+    // Without its data, the lower slot is the one that goes.
+    world.node("z", Node.Builder::clearVolumeClaims).scale("db", 1).work();
     leave("a");
 
     assertThat(remove("a")).singleElement().asString().startsWith("db.2 has its data");
@@ -312,16 +314,6 @@ class VolumeLocatorTest {
     world.update("db", spec -> spec.setVolumeRoaming(true));
     assertThat(node(1)).isEqualTo("a");
     assertThat(world.state().cluster().getRemovedNodesList()).isEmpty();
-  }
-
-  @Test
-  void removingAnEphemeralNodeFreesTheReplicaAndSaysSo() throws Rejection {
-    world.node("z", node -> node.setSpec(node.getSpec().toBuilder().setEphemeral(true)));
-    leave("z");
-    assertThat(remove("z"))
-        .containsExactly(
-            "db.1 may now start without its data, which stays in the volume data on node z");
-    assertThat(node(1)).isEqualTo("a");
   }
 
   @Test

@@ -213,14 +213,14 @@ class SharedVolumesTest extends StackWorld {
   }
 
   @Test
-  void aStackOfDockersClientAloneIsSpread() throws Exception {
+  void aStackOfDockersClientRunsTogetherToo() throws Exception {
     for (var name : List.of("app", "web")) {
       mount(name, "code");
       createByHand(spec(name).clone().putLabels(Stacks.LABEL, "shop"));
     }
     world.passWorking(ofSeconds(10));
 
-    assertThat(nodes("app", "web")).containsExactlyInAnyOrder("a", "b");
+    assertThat(nodes("app", "web")).containsExactly("a", "a");
   }
 
   @Test

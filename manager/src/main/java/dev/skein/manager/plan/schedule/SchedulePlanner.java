@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.schedule;
 
+import dev.skein.manager.volume.state.UnclaimedVolumes;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.FairShare;
@@ -231,11 +232,10 @@ public final class SchedulePlanner implements Planner {
     /// @return the ids of the tasks that are placed, or that wait for their predecessors' room
     private Set<String> returnToVolumes(
         NodeReservations.Group group, Service service, Map<Integer, VolumeLocator.Home> homes) {
-      var requirements = occupancy.requirementsOf(group, state);
-      if (requirements.volumes().isEmpty() && !VolumeLocator.handsOn(state, service)) {
+      var data = occupancy.requirementsOf(group, state).data(state, service);
+      if (!data.hasPreferences()) {
         return Set.of();
       }
-      var data = requirements.data(state, service);
       var returned = new HashSet<String>();
       occupancy
           .tasks(group)
@@ -243,9 +243,22 @@ public final class SchedulePlanner implements Planner {
           .filter(task -> task.getSlot() > 0 && !homes.containsKey(task.getSlot()))
           .filter(task -> task.getNodeId().isEmpty() && task.getMovedFrom().isEmpty())
           .filter(task -> task.getRestartStreak() < RETURNS_MAX)
-          .filter(task -> data.preferred(task).stream().anyMatch(node -> returnsTo(node, task)))
+          .filter(task ->
+              data.preferred(task).stream().anyMatch(node -> returnsTo(node, task))
+                  || awaitsFirstWrite(task, data))
           .forEach(task -> returned.add(task.getId()));
       return returned;
+    }
+
+    /// Keeps a task unplaced while its predecessor may still write to an anonymous volume. The task
+    /// could not start yet anyway.
+    private boolean awaitsFirstWrite(Task task, UnclaimedVolumes data) {
+      var isStarting = task.getDesiredState() == TaskState.TASK_STATE_RUNNING;
+      var node = isStarting ? null : data.findStoppingWriter(task);
+      if (node != null) {
+        await(task, "waiting for the task before it to stop on node " + NodeNames.of(node));
+      }
+      return node != null;
     }
 
     private boolean returnsTo(Node node, Task task) {

@@ -119,9 +119,8 @@ public final class MountWarnings {
 
   /// Whether each task of the service gets an anonymous volume with data from its predecessor.
   public static boolean handsOnAnonymousData(ClusterState state, Service service) {
-    var asked = NodeRequirements.of(service);
     return VolumeLocator.handsOn(state, service)
-        && VolumeLocator.of(state, service, asked.task(), asked::constraintsHold).values().stream()
+        && VolumeLocator.of(state, service, service.getSpec().getTaskTemplate()).values().stream()
             .anyMatch(home -> AnonymousVolumes.isName(home.claim().getVolume()));
   }
 

@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.state;
 
+import java.util.TreeMap;
 import dev.skein.common.time.Times;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
@@ -39,7 +40,7 @@ public final class UnclaimedVolumes {
   private final TaskSpec spec;
   private final Predicate<Node> allowed;
   private final String name;
-  private final boolean isInProject;
+  private final AnonymousData anonymous;
   private final Map<String, List<Home>> holders = new HashMap<>();
 
   /// Prepares the search for the tasks of one revision, whose constraints `allowed` tests. They
@@ -51,16 +52,14 @@ public final class UnclaimedVolumes {
     this.spec = spec;
     this.allowed = allowed;
     name = service.getSpec().getName();
-    isInProject = Stacks.isInProject(state, service);
+    anonymous = new AnonymousData(state, service);
   }
 
   /// Returns the homes of the service's replicas by slot: their own, or else those found for them.
   public Map<Integer, Home> homes() {
     var own = VolumeLocator.of(state, service, spec);
     var sources = sources();
-    var reporters = isInProject ? VolumeClaimHolders.of(state) : new ArrayList<Node>();
-    reporters.removeIf(node -> !hasAnonymousData(node));
-    if (sources.isEmpty() && reporters.isEmpty()) {
+    if (sources.isEmpty() && !anonymous.hasData()) {
       return own;
     }
     var homes = new HashMap<>(own);
@@ -77,11 +76,11 @@ public final class UnclaimedVolumes {
         }
       }
     }
-    for (var node : reporters) {
-      for (var slot : slots) {
-        if (!isAbandoned(slot, node)) {
-          VolumeLocator.anonymous(service, slot, withData(node))
-              .forEach(source -> homes.putIfAbsent(slot, home(node, source)));
+    for (var slot : slots) {
+      for (var volume : anonymous.of(slot)) {
+        if (volume.hasData() && !isAbandoned(slot, volume.node())) {
+          homes.putIfAbsent(
+              slot, home(volume.node(), AnonymousVolumes.source(name, volume.name())));
         }
       }
     }
@@ -92,16 +91,10 @@ public final class UnclaimedVolumes {
     return AbandonedVolumes.find(service, slot).getNodeIdsList().contains(node.getId());
   }
 
-  private boolean hasAnonymousData(Node node) {
-    return withData(node).stream().anyMatch(volume -> AnonymousVolumes.isOf(volume, name));
-  }
-
   /// The volumes and paths of the service, with their placeholders.
   public List<String> sources() {
     var sources = new ArrayList<>(VolumeLocator.volumesOf(spec));
-    if (isInProject) {
-      sources.addAll(NodePaths.of(spec).keySet());
-    }
+    sources.addAll(NodePaths.of(spec).keySet());
     // Each node has its own data under a name that depends on the node.
     sources.removeIf(source -> source.contains("{{") && source.contains(".Node"));
     return sources;
@@ -213,14 +206,11 @@ public final class UnclaimedVolumes {
     return other != null && VolumeLocator.mounts(other, claim.getVolume()) ? other : null;
   }
 
-  /// A stack that only Docker's client has deployed may rely on a volume for each node.
   private boolean isFollowed(VolumeClaim claim, boolean hasData) {
     var other = user(claim);
-    var stack = Stacks.owner(Kinds.SERVICE, service);
     return other != null
         && !other.getSpec().getVolumeRoaming()
-        && (hasData || NodePaths.isPath(claim.getVolume()) || writes(other, claim.getVolume()))
-        && (isInProject || stack.isEmpty() || !stack.equals(Stacks.owner(Kinds.SERVICE, other)));
+        && (hasData || NodePaths.isPath(claim.getVolume()) || writes(other, claim.getVolume()));
   }
 
   private static boolean writes(Service other, String source) {
@@ -228,10 +218,10 @@ public final class UnclaimedVolumes {
         .anyMatch(mount -> mount.getSource().equals(source) && !mount.getReadOnly());
   }
 
-  /// The scheduler places the services of a project that have [SharedVolumes] as a group.
+  /// The scheduler places the services of a stack that have [SharedVolumes] as a group.
   private boolean isSharedVolumeClaim(VolumeClaim claim) {
     var other = user(claim);
-    return isInProject
+    return !Stacks.owner(Kinds.SERVICE, service).isEmpty()
         && other != null
         && Stacks.owner(Kinds.SERVICE, other).equals(Stacks.owner(Kinds.SERVICE, service))
         && new SharedVolumes(List.of(service.getSpec(), other.getSpec())).group(name).size() > 1;
@@ -273,6 +263,33 @@ public final class UnclaimedVolumes {
     return new Home(node, found.toBuilder().setService(name).setVolume(source).build());
   }
 
+  /// Whether a task without a home may have [preferred][#preferred] nodes.
+  public boolean hasPreferences() {
+    return !anonymous.isEmpty()
+        || declaresAnonymous()
+        || service.getAbandonedDataCount() > 0
+        || !VolumeLocator.volumesOf(spec).isEmpty();
+  }
+
+  private boolean declaresAnonymous() {
+    return spec.getContainerSpec().getMountsList().stream().anyMatch(AnonymousVolumes::isAnonymous)
+        && VolumeLocator.handsOn(state, service);
+  }
+
+  /// Returns the node on which the slot's previous task is still stopping with an anonymous volume,
+  /// or null. Programs such as Redis write for the first time when they stop.
+  public @Nullable Node findStoppingWriter(Task task) {
+    if (service.getSpec().getVolumeRoaming()
+        || (anonymous.of(task.getSlot()).isEmpty() && !declaresAnonymous())) {
+      return null;
+    }
+    return state.tasksOfSlot(service.getId(), task.getSlot()).stream()
+        .filter(old -> !TaskStates.wantsToRun(old) && SlotHistory.mayStillRun(old, state))
+        .flatMap(old -> Stream.ofNullable(state.node(old.getNodeId())))
+        .findFirst()
+        .orElse(null);
+  }
+
   /// Returns the members that a task without a home should try first, because they have one of its
   /// volumes, although with no known data. The node of the slot's last task comes first.
   ///
@@ -288,7 +305,7 @@ public final class UnclaimedVolumes {
         VolumeLocator.volumesOf(spec).stream()
             .map(source -> VolumeGroup.name(state, "", service, source, task.getSlot()))
             .toList();
-    if (volumes.isEmpty() && !isInProject) {
+    if (volumes.isEmpty() && anonymous.of(task.getSlot()).isEmpty() && !declaresAnonymous()) {
       return List.of();
     }
     var last =
@@ -297,30 +314,24 @@ public final class UnclaimedVolumes {
             .max(Comparator.comparing(Task::getCreatedAt, Times::compare))
             .map(Task::getNodeId)
             .orElse("");
-    var declaresOne =
-        isInProject
-            && spec.getContainerSpec().getMountsList().stream()
-                .anyMatch(AnonymousVolumes::isAnonymous);
     // Several replicas that each create a volume of the same name are meant to be spread.
     var seeksNamed = last.isEmpty() && !service.getSpec().getVolumeRoaming();
     var isAlone = SharedVolumes.tasks(service.getSpec()) == 1;
-    var nodes = new ArrayList<Node>();
-    for (var node : state.nodes().values()) {
-      var listed = node.getDescription().getVolumes();
-      if (listed.getSerializedSize() == 0 && !node.getId().equals(last)) {
-        continue;
-      }
-      var names =
-          Stream.concat(listed.getWithDataList().stream(), listed.getWithoutDataList().stream())
-              .toList();
-      if ((declaresOne && node.getId().equals(last))
-          || (isInProject && !VolumeLocator.anonymous(service, task.getSlot(), names).isEmpty())
-          || (seeksNamed
-              && isAlone
-              && volumes.stream().anyMatch(listed.getWithoutDataList()::contains))) {
-        nodes.add(node);
+    var found = new TreeMap<String, Node>();
+    anonymous.of(task.getSlot()).forEach(it -> found.put(it.node().getId(), it.node()));
+    var lastNode = state.node(last);
+    if (lastNode != null && declaresAnonymous()) {
+      found.put(last, lastNode);
+    }
+    if (seeksNamed && isAlone && !volumes.isEmpty()) {
+      for (var node : state.nodes().values()) {
+        var empty = node.getDescription().getVolumes().getWithoutDataList();
+        if (volumes.stream().anyMatch(empty::contains)) {
+          found.put(node.getId(), node);
+        }
       }
     }
+    var nodes = new ArrayList<>(found.values());
     nodes.removeIf(node -> isAbandoned(task.getSlot(), node));
     nodes.sort(
         Comparator.comparing((Node node) -> !node.getId().equals(last))

@@ -129,9 +129,9 @@ public final class VolumeLocator {
         .toList();
   }
 
-  /// The paths of their node to which the tasks of a project's service may write.
+  /// The paths of their node to which the tasks of a service may write.
   public static List<String> pathsOf(ClusterState state, Service service, TaskSpec spec) {
-    var paths = Stacks.isInProject(state, service) ? NodePaths.of(spec) : Map.<String, Boolean>of();
+    var paths = NodePaths.of(spec);
     return paths.keySet().stream()
         .filter(path -> paths.getOrDefault(path, false) && !DataMount.isPerTask(path))
         .toList();
@@ -141,8 +141,7 @@ public final class VolumeLocator {
   /// is like a new container, and may overlap with the last.
   public static boolean handsOn(ClusterState state, Service service) {
     var spec = service.getSpec();
-    return Stacks.isInProject(state, service)
-        && RuntimeKind.of(spec.getTaskTemplate()) == RuntimeKind.CONTAINER
+    return RuntimeKind.of(spec.getTaskTemplate()) == RuntimeKind.CONTAINER
         && !spec.hasSchedule()
         && !service.hasOneOff();
   }
@@ -186,13 +185,13 @@ public final class VolumeLocator {
   ///
   /// @param spec the revision whose tasks are to be placed
   public static Map<Integer, Home> of(ClusterState state, Service service, TaskSpec spec) {
-    var volumes = volumesOf(spec);
-    if (service.getSpec().getVolumeRoaming()
-        || (volumes.isEmpty() && !Stacks.isInProject(state, service))) {
+    var holders = VolumeClaimHolders.of(state, service.getSpec().getName());
+    if (service.getSpec().getVolumeRoaming() || holders.isEmpty()) {
       return Map.of();
     }
+    var volumes = volumesOf(spec);
     var homes = new HashMap<Integer, Home>();
-    for (var node : VolumeClaimHolders.of(state)) {
+    for (var node : holders) {
       for (var claim : node.getVolumeClaimsList()) {
         if (claim.getService().equals(service.getSpec().getName())
             && mounts(spec, claim.getVolume())) {
@@ -212,9 +211,4 @@ public final class VolumeLocator {
     return homes;
   }
 
-  /// The same; the predicate is ignored.
-  public static Map<Integer, Home> of(
-      ClusterState state, Service service, TaskSpec spec, Predicate<Node> unused) {
-    return of(state, service, spec);
-  }
 }

@@ -1,0 +1,104 @@
+package dev.skein.manager.volume.state;
+
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.skein.manager.plan.World;
+import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.NodeVolumeNames;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateOrder;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/// Services outside any stack, whose image has `VOLUME /data`. They begin on node `z`, and a task
+/// without data would go to node `a`.
+class AnonymousDataTest {
+  private static final String VOLUME = AnonymousVolumes.name("db.1", "/data");
+  private final World world = VolumeWorld.create("z");
+
+  private static ServiceSpec.Builder db() {
+    var spec = VolumeWorld.stateful("db");
+    spec.getTaskTemplateBuilder().setRuntime("container").getContainerSpecBuilder().setImage("db");
+    return spec;
+  }
+
+  private Task start(ServiceSpec.Builder spec) {
+    join("z");
+    world.create(spec).work();
+    join("a");
+    lists("z", List.of(), List.of(VOLUME));
+    return world.slot("db", 1);
+  }
+
+  private void join(String name) {
+    VolumeWorld.join(world, name);
+    world.node(
+        name,
+        node -> {
+          node.getDescriptionBuilder().addCapabilitiesBuilder().setName("container").setAvailable(true);
+          return node;
+        });
+  }
+
+  private void lists(String node, List<String> withData, List<String> withoutData) {
+    var names =
+        NodeVolumeNames.newBuilder().addAllWithData(withData).addAllWithoutData(withoutData);
+    world.node(node, it -> it.setDescription(it.getDescription().toBuilder().setVolumes(names)));
+    world.work();
+  }
+
+  private String nodeAfterLossOfZ() {
+    world.nodeState("z", NodeState.NODE_STATE_DOWN).passWorking(ofSeconds(60));
+    return world.slot("db", 1).getNodeId();
+  }
+
+  @Test
+  void aWrittenVolumePinsItsReplica() {
+    start(db());
+    lists("z", List.of(VOLUME), List.of());
+    assertThat(world.newArgs("db", "two").work().slot("db", 1).getNodeId()).isEqualTo("z");
+    assertThat(nodeAfterLossOfZ()).isEmpty();
+  }
+
+  @Test
+  void aWritableBindMountPinsItsReplica() {
+    var spec = db();
+    spec.getTaskTemplateBuilder()
+        .getContainerSpecBuilder()
+        .addMountsBuilder()
+        .setType(MountType.MOUNT_TYPE_BIND)
+        .setSource("/srv/db")
+        .setTarget("/db");
+    start(spec);
+    assertThat(nodeAfterLossOfZ()).isEmpty();
+  }
+
+  @Test
+  void anUnwrittenVolumeCostsNeitherStartFirstNorScalingNorFailover() {
+    var spec = db();
+    spec.getUpdateConfigBuilder().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST);
+    var first = start(spec);
+    world.newArgs("db", "two").workExcept(first::equals);
+    assertThat(world.tasks("db"))
+        .filteredOn(task -> task.getStatus().getState() == TaskState.TASK_STATE_RUNNING)
+        .anyMatch(task -> !task.getId().equals(first.getId()));
+
+    world.passWorking(ofSeconds(60)).scale("db", 2).work();
+    assertThat(world.running("db")).extracting(Task::getNodeId).containsOnly("a", "z");
+    assertThat(nodeAfterLossOfZ()).isEqualTo("a");
+  }
+
+  @Test
+  void aDrainPlacesTheSuccessorOnlyWhenItsPredecessorCanWriteNoMore() {
+    var first = start(db());
+    world.drain("z").workExcept(task -> task.getId().equals(first.getId()));
+    assertThat(world.slot("db", 1).getNodeId()).isEmpty();
+    assertThat(world.work().slot("db", 1).getNodeId()).isEqualTo("a");
+  }
+}

@@ -2,7 +2,9 @@ package dev.skein.model.vm;
 
 import com.google.protobuf.ProtocolMessageEnum;
 import dev.skein.model.network.Networks;
+import dev.skein.model.service.Mode;
 import dev.skein.model.service.RuntimeKind;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.DiskBus;
@@ -12,7 +14,10 @@ import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.NetworkCard;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.VmSpec;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -146,6 +151,24 @@ public final class Vms {
   /// Whether its tasks keep their state on a disk of their own: machines and system containers.
   public static boolean hasDisk(TaskSpec spec) {
     return isVm(spec) || spec.getContainerSpec().getSystem();
+  }
+
+  /// Whether the service's tasks keep their disks although it names no volume for them. Two tasks
+  /// can't share a disk, so a start-first service of an earlier release continues to discard them.
+  public static boolean keepsDisks(Service service) {
+    var spec = service.getSpec();
+    return hasDisk(spec.getTaskTemplate())
+        && !AnonymousVolumes.areDiscarded(spec)
+        && !Mode.of(spec).isJob()
+        && !spec.hasSchedule()
+        && !service.hasOneOff()
+        && !startsFirst(spec);
+  }
+
+  /// Whether updates or rollbacks run two tasks of a replica at once.
+  public static boolean startsFirst(ServiceSpec spec) {
+    return spec.getUpdateConfig().getOrder() == UpdateOrder.UPDATE_ORDER_START_FIRST
+        || spec.getRollbackConfig().getOrder() == UpdateOrder.UPDATE_ORDER_START_FIRST;
   }
 
   public static boolean isKept(MountSpec mount) {

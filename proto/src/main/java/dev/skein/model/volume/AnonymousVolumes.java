@@ -3,6 +3,7 @@ package dev.skein.model.volume;
 import dev.skein.common.crypto.Sha256;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.ServiceSpec;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
@@ -11,6 +12,9 @@ import org.jspecify.annotations.Nullable;
 /// Names the anonymous volumes that a replica hands on from task to task. The name follows from the
 /// service, the slot and the target, for example `shop_db.1.anonymous-6f1c2a9e03b7`.
 public final class AnonymousVolumes {
+  /// The service label that stands for `volume_discard`, for clients that lack that field.
+  public static final String DISCARD_LABEL = "skein.volume-discard";
+
   private static final String SLOT = "{{.Task.Slot}}";
   private static final String INFIX = ".anonymous-";
   private static final int HASH_DIGITS = 12;
@@ -20,6 +24,8 @@ public final class AnonymousVolumes {
   private static final Pattern NAME_PARTS =
       Pattern.compile(
           "(.+)\\.([0-9]{1,9})" + Pattern.quote(INFIX) + "[0-9a-f]{" + HASH_DIGITS + "}");
+
+  private static final String DISK_SUFFIX = name("", "/");
 
   private AnonymousVolumes() {}
 
@@ -39,6 +45,21 @@ public final class AnonymousVolumes {
     return mount.getType() == MountType.MOUNT_TYPE_VOLUME
         && mount.getSource().isEmpty()
         && mount.getVolumeOptions().getDriverConfig().getOptionsCount() == 0;
+  }
+
+  /// Whether the service declares that anonymous volumes and disks end with each task.
+  public static boolean areDiscarded(ServiceSpec spec) {
+    return spec.getVolumeDiscard() || "true".equals(spec.getLabelsMap().get(DISCARD_LABEL));
+  }
+
+  /// Returns the claim source of the disks of a VM or system container that names no volume.
+  public static String diskSource(String service) {
+    return service + "." + SLOT + DISK_SUFFIX;
+  }
+
+  /// Whether this is the name or source of such a disk.
+  public static boolean isDisk(String name) {
+    return name.endsWith(DISK_SUFFIX);
   }
 
   /// The name of the volume that a replica, such as `shop_db.1`, has for a target.

@@ -1,6 +1,5 @@
 package dev.skein.manager.plan.schedule;
 
-import dev.skein.manager.volume.state.UnclaimedVolumes;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.FairShare;
@@ -12,6 +11,8 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.vm.state.KeptDisks;
+import dev.skein.manager.volume.state.UnclaimedVolumes;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.node.NodeStates;
@@ -474,6 +475,7 @@ public final class SchedulePlanner implements Planner {
               .addAllGenericResources(claimed)
               .setNodeId(node.getId())
               .setStatus(assignedStatus)
+              .setKeepsDisk(KeptDisks.getsDefaultDisk(state, task))
               .clearHeldNodeId()
               .clearWasPending()
               .build();

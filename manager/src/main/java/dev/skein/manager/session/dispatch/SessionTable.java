@@ -7,6 +7,7 @@ import dev.skein.manager.session.feed.FirewallPolicies;
 import dev.skein.manager.session.feed.SecretDelivery;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Assignments;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -98,6 +99,8 @@ final class SessionTable implements FeedOutput {
     }
     var concernsAll =
         !Stacks.owner(Kinds.SERVICE, before).equals(Stacks.owner(Kinds.SERVICE, after))
+            || AnonymousVolumes.areDiscarded(before.getSpec())
+                != AnonymousVolumes.areDiscarded(after.getSpec())
             || before.getSpec().getWorkload() != after.getSpec().getWorkload()
             || !before.getSharesList().equals(after.getSharesList());
     var revisions = FirewallPolicies.changed(before, after);

@@ -1,5 +1,6 @@
 package dev.skein.manager.session.feed;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.service.state.ServicePorts;
@@ -11,6 +12,7 @@ import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;
@@ -88,9 +90,9 @@ public final class AssignmentBuilder {
     return assigned.addAllPorts(ports(state, task)).build();
   }
 
-  /// Returns the task without its spec. A stack may become a project while its task runs, and a
-  /// service may change its stack or its access control, so every update has the replica, the stack
-  /// and the firewall policy.
+  /// Returns the task without its spec. A service may change its stack, its access control or
+  /// whether it keeps anonymous volumes, so every update has the replica, the stack and the
+  /// firewall policy.
   public static AssignedTask.Builder brief(ClusterState state, Task task) {
     var assigned = AssignedTask.newBuilder().setTask(task);
     if (TaskStates.standsBy(task)) {
@@ -111,16 +113,31 @@ public final class AssignmentBuilder {
         assigned.setFirewall(policy);
       }
     }
-    return service != null && VolumeLocator.handsOn(state, service)
-        ? assigned.setReplica(service.getSpec().getName() + "." + task.getSlot())
-        : assigned;
+    if (service != null && AnonymousVolumes.areDiscarded(service.getSpec())) {
+      assigned.setDiscardingReplica(service.getSpec().getName() + "." + task.getSlot());
+    } else if (service != null
+        && VolumeLocator.handsOn(state, service)
+        && !isSuperseded(state, task)) {
+      assigned.setReplica(service.getSpec().getName() + "." + task.getSlot());
+    }
+    return assigned;
+  }
+
+  /// Whether a later task of the slot has run, so that this task's own volumes are outdated.
+  private static boolean isSuperseded(ClusterState state, Task task) {
+    return task.getSlot() > 0
+        && TaskStates.isTerminal(task.getStatus().getState())
+        && state.tasksOfSlot(task.getServiceId(), task.getSlot()).stream()
+            .filter(Task::hasRunningSince)
+            .anyMatch(other -> Times.compare(other.getCreatedAt(), task.getCreatedAt()) > 0);
   }
 
   private static TaskSpec expanded(ClusterState state, Service service, Task task, TaskSpec spec) {
     var node = state.node(task.getNodeId());
     var expanded =
         TemplateExpander.expanded(
-            withDefaults(state, spec),
+            withDefaults(
+                state, task.getKeepsDisk() ? KeptDisks.withDefaultDisk(service, spec) : spec),
             service,
             node == null ? Node.getDefaultInstance() : node,
             task);

@@ -160,8 +160,9 @@ public final class MigrationRules {
       var lack =
           status.hasVm() ? lack(node.getDescription().getVm(), status.getVm().getHardware()) : null;
       if (lack != null
-          && revisions(state, task).of(task).getTask().getContainerSpec().getMountsList().stream()
-              .anyMatch(mount -> mount.getTarget().equals(Vms.KEPT_TARGET))) {
+          && (task.getKeepsDisk()
+              || !Vms.keptVolume(revisions(state, task).of(task).getTask().getContainerSpec())
+                  .isEmpty())) {
         return "%s, which the kept disk of %s pins: first give the service a --cpu-model and a --machine-type that both nodes have"
             .formatted(lack, ServiceStates.replicaName(state, task.getId()));
       }

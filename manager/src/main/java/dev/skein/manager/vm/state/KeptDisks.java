@@ -4,12 +4,17 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.vm.Vms;
+import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.proto.v1.Feature;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
 import dev.skein.state.SpecRevisions;
@@ -39,13 +44,54 @@ public final class KeptDisks {
     return images;
   }
 
-  /// The volume that the service's spec names for its disk, with its placeholders, or "".
+  /// The volume that keeps the service's disks, with its placeholders; "" if it discards them.
   public static String volume(Service service) {
-    return Vms.keptVolume(service.getSpec().getTaskTemplate().getContainerSpec());
+    return keepsByDefault(service)
+        ? AnonymousVolumes.diskSource(service.getSpec().getName())
+        : Vms.keptVolume(service.getSpec().getTaskTemplate().getContainerSpec());
+  }
+
+  /// Whether each replica keeps its disk in an anonymous volume, because the spec names none.
+  public static boolean keepsByDefault(Service service) {
+    return keepsByDefault(service, service.getSpec().getTaskTemplate());
+  }
+
+  private static boolean keepsByDefault(Service service, TaskSpec revision) {
+    return Vms.keepsDisks(service) && Vms.keptVolume(revision.getContainerSpec()).isEmpty();
+  }
+
+  /// Whether a task that is assigned now gets its replica's anonymous volume as its disk.
+  public static boolean getsDefaultDisk(ClusterState state, Task task) {
+    var service = state.service(task.getServiceId());
+    return service != null
+        && Vms.keepsDisks(service)
+        && keepsByDefault(service, SpecRevisions.template(service, task.getSpecVersion()))
+        && canKeepByDefault(state);
+  }
+
+  /// Managers of the previous release can't record which tasks keep their disks.
+  public static boolean canKeepByDefault(ClusterState state) {
+    return FeatureLevels.level(state.cluster()) >= Feature.FEATURE_SAFE_DEFAULTS_VALUE;
+  }
+
+  /// Returns a spec with the mount of the service's default disk.
+  public static TaskSpec withDefaultDisk(Service service, TaskSpec spec) {
+    var changed = spec.toBuilder();
+    changed
+        .getContainerSpecBuilder()
+        .addMountsBuilder()
+        .setType(MountType.MOUNT_TYPE_VOLUME)
+        .setSource(AnonymousVolumes.diskSource(service.getSpec().getName()))
+        .setTarget(Vms.KEPT_TARGET);
+    return changed.build();
   }
 
   /// Whether the task has started with a disk that no volume keeps, and is to go on.
   public static boolean isUnkept(Service service, Task task) {
+    return !task.getKeepsDisk() && runsWithoutNamedDisk(service, task);
+  }
+
+  private static boolean runsWithoutNamedDisk(Service service, Task task) {
     var revision = SpecRevisions.find(service, task.getSpecVersion());
     return revision != null
         && Vms.hasDisk(revision.getTask())
@@ -95,12 +141,14 @@ public final class KeptDisks {
   /// node where the volume has a disk, or else the node that runs the disk which the volume adopts.
   public static Map<Integer, String> homes(ClusterState state, Service service) {
     var homes = new HashMap<Integer, String>();
-    if (volume(service).isEmpty()) {
+    var isDefault = keepsByDefault(service);
+    if (volume(service).isEmpty() || (isDefault && !canKeepByDefault(state))) {
       return homes;
     }
     for (var task : state.tasksOfService(service.getId())) {
       var slot = task.getSlot();
-      if (slot > 0 && slot <= VolumeLocator.SLOT_MAX && isUnkept(service, task)) {
+      var isAdopted = isDefault ? isUnkept(service, task) : runsWithoutNamedDisk(service, task);
+      if (slot > 0 && slot <= VolumeLocator.SLOT_MAX && isAdopted) {
         var holders = holders(state, service, slot).stream().map(Node::getId).toList();
         homes.put(
             slot,

@@ -5,11 +5,11 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotData;
-import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.Vms;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
@@ -167,26 +167,24 @@ public final class VolumeClaimPlanner implements Planner {
   /// Returns, for each volume of the changed slots, the node on which each slot uses it now.
   private static Map<Key, Map<Integer, String>> uses(ClusterState state, DirtyKeys dirty) {
     var uses = new LinkedHashMap<Key, Map<Integer, String>>();
-    for (var id : dirty.services()) {
-      var service = state.service(id);
-      if (service != null) {
-        var key = new Key(service.getSpec().getName(), KeptDisks.volume(service));
-        KeptDisks.homes(state, service)
-            .forEach(
-                (slot, node) -> uses.computeIfAbsent(key, _ -> new HashMap<>()).put(slot, node));
-      }
+    for (var service : changedServicesWithDisks(state, dirty)) {
+      var key = new Key(service.getSpec().getName(), KeptDisks.volume(service));
+      KeptDisks.homes(state, service)
+          .forEach((slot, node) -> uses.computeIfAbsent(key, _ -> new HashMap<>()).put(slot, node));
     }
     for (var slot : changedSlots(state, dirty)) {
       var service = state.service(slot.serviceId());
-      if (service == null
-          || slot.isOfGlobalService()
-          || (service.getRevisionsCount() == 0
-              && !Stacks.isInProject(state, service)
-              && service.getSpec().getTaskTemplate().getContainerSpec().getMountsCount() == 0)) {
+      if (service == null || slot.isOfGlobalService() || slot.number() > VolumeLocator.SLOT_MAX) {
         continue;
       }
+      var tasks = dirty.histories(state).of(slot).tasks();
+      UnclaimedWrites.find(state, service, tasks)
+          .forEach((source, nodeId) ->
+              uses.computeIfAbsent(
+                      new Key(service.getSpec().getName(), source), _ -> new HashMap<>())
+                  .put(slot.number(), nodeId));
       // The newest task wins, also where the runs of a job overlap.
-      for (var task : dirty.histories(state).of(slot).tasks()) {
+      for (var task : tasks) {
         var revision = SpecRevisions.find(service, task.getSpecVersion());
         if (revision != null
             && TaskStates.wantsToRun(task)
@@ -194,8 +192,7 @@ public final class VolumeClaimPlanner implements Planner {
             && !task.getVolumesMoved()
             // A restore of the swarm drops a node's claims, or gives them to its heir, and the
             // node's tasks must not take them back.
-            && state.node(task.getNodeId()) != null
-            && task.getSlot() <= VolumeLocator.SLOT_MAX) {
+            && state.node(task.getNodeId()) != null) {
           for (var volume : sources(state, service, revision.getTask(), task)) {
             var name =
                 service.hasOneOff()
@@ -212,6 +209,16 @@ public final class VolumeClaimPlanner implements Planner {
       }
     }
     return uses;
+  }
+
+  /// A new feature level lets the disks of running tasks be kept, and a migration moves one.
+  private static List<Service> changedServicesWithDisks(ClusterState state, DirtyKeys dirty) {
+    var ids = new LinkedHashSet<>(dirty.cluster() ? state.services().keys() : dirty.services());
+    dirty.slots().forEach(slot -> ids.add(slot.serviceId()));
+    return ids.stream()
+        .flatMap(id -> Stream.ofNullable(state.service(id)))
+        .filter(service -> Vms.hasDisk(service.getSpec().getTaskTemplate()))
+        .toList();
   }
 
   private static boolean isClaimed(ClusterState state, Key key) {
@@ -243,6 +250,9 @@ public final class VolumeClaimPlanner implements Planner {
     if (VolumeLocator.handsOn(state, service)) {
       sources.addAll(
           VolumeLocator.anonymous(service, task.getSlot(), withData(state, task.getNodeId())));
+    }
+    if (task.getKeepsDisk() && KeptDisks.keepsByDefault(service)) {
+      sources.add(KeptDisks.volume(service));
     }
     return sources;
   }

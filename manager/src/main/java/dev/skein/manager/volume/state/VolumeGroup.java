@@ -111,6 +111,7 @@ public record VolumeGroup(
             .filter(claim -> claim.getService().equals(service.getSpec().getName()))
             .filter(claim -> claim.getSlotsList().contains(task.getSlot()))
             .map(VolumeClaim::getVolume)
+            .filter(source -> !awaitsAdoption(source, task))
             .filter(
                 source -> AnonymousVolumes.isName(source) && VolumeLocator.mounts(service, source));
     return Stream.concat(
@@ -119,6 +120,11 @@ public record VolumeGroup(
             anonymous)
         .distinct()
         .toList();
+  }
+
+  /// Whether the task has its disk outside the claimed volume, which only its successor creates.
+  private static boolean awaitsAdoption(String source, Task task) {
+    return AnonymousVolumes.isDisk(source) && !task.getNodeId().isEmpty() && !task.getKeepsDisk();
   }
 
   /// The name on a node of the volume that one slot of a claim uses.
@@ -245,6 +251,9 @@ public record VolumeGroup(
               .map(Task::getNodeId)
               .anyMatch(id -> !id.isEmpty() && !id.equals(nodeId))) {
         // The replica was released, and its claim follows when it has started.
+        return;
+      }
+      if (isMounted && live.stream().anyMatch(task -> awaitsAdoption(source, task))) {
         return;
       }
       var waiting =

@@ -1,11 +1,11 @@
 package dev.skein.manager.volume.state;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.Vms;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.DataMount;
 import dev.skein.model.volume.NodePaths;
@@ -20,7 +20,6 @@ import dev.skein.state.ClusterState;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Predicate;
 
 /// Finds the node to which a replica must return because its data is there. Pure.
 public final class VolumeLocator {
@@ -140,8 +139,13 @@ public final class VolumeLocator {
   /// Whether the service's replicas hand on their anonymous volumes. Each scheduled or one-off run
   /// is like a new container, and may overlap with the last.
   public static boolean handsOn(ClusterState state, Service service) {
+    return handsOn(service);
+  }
+
+  private static boolean handsOn(Service service) {
     var spec = service.getSpec();
     return RuntimeKind.of(spec.getTaskTemplate()) == RuntimeKind.CONTAINER
+        && !AnonymousVolumes.areDiscarded(spec)
         && !spec.hasSchedule()
         && !service.hasOneOff();
   }
@@ -151,6 +155,7 @@ public final class VolumeLocator {
   public static List<String> anonymous(Service service, int slot, List<String> volumes) {
     var name = service.getSpec().getName();
     return volumes.stream()
+        .filter(volume -> volume.startsWith(name))
         .filter(volume -> AnonymousVolumes.isOf(volume, name, slot) && mounts(service, volume))
         .map(volume -> AnonymousVolumes.source(name, volume))
         .toList();
@@ -158,16 +163,17 @@ public final class VolumeLocator {
 
   /// Whether the service's present spec uses the source of one of its claims.
   public static boolean mounts(Service service, String source) {
-    return mounts(service.getSpec().getTaskTemplate(), source);
+    return mounts(service, service.getSpec().getTaskTemplate(), source);
   }
 
-  private static boolean mounts(TaskSpec spec, String source) {
+  private static boolean mounts(Service service, TaskSpec spec, String source) {
     if (NodePaths.isPath(source)) {
       return NodePaths.of(spec).keySet().stream().anyMatch(it -> NodePaths.overlap(it, source));
     }
     // The managers don't know the image's volumes, so only another mount ends an anonymous volume.
     return volumesOf(spec).contains(source)
         || (AnonymousVolumes.isName(source)
+            && (AnonymousVolumes.isDisk(source) ? Vms.keepsDisks(service) : handsOn(service))
             && !AnonymousVolumes.isReplaced(source, spec.getContainerSpec().getMountsList()));
   }
 
@@ -194,7 +200,7 @@ public final class VolumeLocator {
     for (var node : holders) {
       for (var claim : node.getVolumeClaimsList()) {
         if (claim.getService().equals(service.getSpec().getName())
-            && mounts(spec, claim.getVolume())) {
+            && mounts(service, spec, claim.getVolume())) {
           var home = new Home(node, claim);
           var isNamed = volumes.contains(claim.getVolume());
           for (var slot : claim.getSlotsList()) {
@@ -210,5 +216,4 @@ public final class VolumeLocator {
     }
     return homes;
   }
-
 }

@@ -374,16 +374,8 @@ class SoleWriterTest {
   }
 
   @Test
-  void aRequestedRebalanceMovesReplicasWithABindMountAndWarns() {
+  void aRequestedRebalanceLeavesReplicasWithTheirBindMount() {
     start(db(2, BIND));
-    assertThat(MovableTasks.warnings(world.state(), RebalancePlan.of(world.state(), false)))
-        .singleElement()
-        .asString()
-        .contains("has data in the path /srv/data");
-
-    rebalance();
-    world.passWorking(LONG);
-
-    assertThat(nodes()).containsExactly("a", "b");
+    assertThat(RebalancePlan.of(world.state(), false)).isEmpty();
   }
 }

@@ -29,7 +29,7 @@ class DiskWarningsTest {
   private final Task first = machines.start(erp());
 
   private static ServiceSpec.Builder erp() {
-    var spec = VmWorld.machine("erp");
+    var spec = VmWorld.machine("erp").setVolumeDiscard(true);
     spec.getTaskTemplateBuilder().getContainerSpecBuilder().clear().setImage("legacy:1");
     return spec;
   }

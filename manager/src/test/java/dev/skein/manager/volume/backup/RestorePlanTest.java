@@ -231,14 +231,6 @@ class RestorePlanTest {
     container.addMountsBuilder().setSource("/srv/log").setTarget("/log");
     spec.getVolumeBackupBuilder().setRepository("nas").addInclude("/data");
     world.create(spec).work();
-    world.node(
-        "z",
-        node -> {
-          for (var path : List.of("/srv/log", "/srv/pg")) {
-            node.addVolumeClaimsBuilder().setService("db").setVolume(path).addSlots(1);
-          }
-          return node;
-        });
     world.nodeState("z", NodeState.NODE_STATE_DOWN);
 
     var plan = plan("lost_node: 'z'");

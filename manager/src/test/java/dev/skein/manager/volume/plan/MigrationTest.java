@@ -78,7 +78,7 @@ class MigrationTest {
         .containsExactly(tuple(task.getId(), "a"));
     assertThat(world.state().tasksOfNode("z")).isEmpty();
     assertThat(claims("z")).isEmpty();
-    assertThat(claims("a")).hasSize(1);
+    assertThat(claims("a")).as("the named disk and the root").hasSize(2);
   }
 
   @Test
@@ -293,7 +293,7 @@ class MigrationTest {
 
   @Test
   void aMachineWaitsUntilTheDeadlineForATargetOrAfterACancellation() {
-    var task = startBeside(machine("erp"));
+    var task = startBeside(machine("erp").setVolumeDiscard(true));
     world.nodeState("a", NodeState.NODE_STATE_UNKNOWN);
     drain(Duration.ofMinutes(5), false);
     world.passWorking(Duration.ofMinutes(1)).nodeState("a", NodeState.NODE_STATE_READY).work();
@@ -311,7 +311,7 @@ class MigrationTest {
 
   @Test
   void aDrainWarnsOfAMachineThatCannotMigrateAndReplacesIt() throws Rejection {
-    var task = lab.start(machine("erp"));
+    var task = lab.start(machine("erp").setVolumeDiscard(true));
     lab.join("a", VmSupport.Builder::clearCpuModels);
     var request = UpdateNodeRequest.newBuilder().setRef("z");
     request
@@ -387,7 +387,7 @@ class MigrationTest {
 
   @Test
   void aConsolidationNamesTheMachinesThatRestart() {
-    var tied = machine("tied");
+    var tied = machine("tied").setVolumeDiscard(true);
     tied.getTaskTemplateBuilder().getVmBuilder().addArguments("-no-hpet");
     lab.start(tied);
     startBeside(machine("erp", "disk"));

@@ -41,7 +41,10 @@ class AnonymousDataTest {
     world.node(
         name,
         node -> {
-          node.getDescriptionBuilder().addCapabilitiesBuilder().setName("container").setAvailable(true);
+          node.getDescriptionBuilder()
+              .addCapabilitiesBuilder()
+              .setName("container")
+              .setAvailable(true);
           return node;
         });
   }

@@ -16,6 +16,7 @@ import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.Workload;
 import java.util.Collections;
 import java.util.EnumMap;
+import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -63,9 +64,15 @@ public final class ReplicaTraits {
   ///
   /// @param hasClaim whether a volume claim ties the service's replicas to their nodes
   /// @param hasOtherWriter whether another replica writes to a mount that the spec lets them share
-  public record Observed(boolean hasClaim, Predicate<DataMount> hasOtherWriter) {
+  /// @param shares the volumes and paths that nodes have reported as network shares
+  public record Observed(
+      boolean hasClaim, Predicate<DataMount> hasOtherWriter, List<String> shares) {
     /// Assumes that the service runs as its spec says, and has no claims.
-    public static final Observed NOTHING = new Observed(false, _ -> true);
+    public static final Observed NOTHING = new Observed(false, _ -> true, List.of());
+
+    private DataMount locate(DataMount mount) {
+      return mount.isShare(false, shares) ? new DataMount(mount.spec(), Storage.SERVER) : mount;
+    }
   }
 
   // Each trait with the mount that causes it, or with "".
@@ -82,7 +89,7 @@ public final class ReplicaTraits {
   public static ReplicaTraits of(ServiceSpec service, TaskSpec revision, Observed observed) {
     var mode = Mode.of(service);
     var found = ofTask(revision, mode.isJob(), mode.isPerNode());
-    var mounts = DataMount.of(revision);
+    var mounts = DataMount.of(revision).stream().map(observed::locate).toList();
     mounts.forEach(mount -> found.addData(mount, service.getVolumeRoaming()));
     var written = mounts.stream().filter(DataMount::isWrittenAndLasting).toList();
     // A claim that no mount explains is for an anonymous volume, which belongs to one slot.

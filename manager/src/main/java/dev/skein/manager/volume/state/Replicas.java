@@ -38,9 +38,10 @@ public final class Replicas {
       ClusterState state, Service service, TaskSpec revision, Predicate<DataMount> isShared) {
     // A named volume pins its replica anyway, which saves the search for claims.
     var hasClaim =
-        VolumeLocator.volumesOf(revision).isEmpty()
+        service.getSharesList().containsAll(VolumeLocator.volumesOf(revision))
             && !VolumeLocator.of(state, service, revision).isEmpty();
-    return ReplicaTraits.of(service.getSpec(), revision, new Observed(hasClaim, isShared));
+    var observed = new Observed(hasClaim, isShared, service.getSharesList());
+    return ReplicaTraits.of(service.getSpec(), revision, observed);
   }
 
   private static boolean hasOtherWriter(

@@ -68,7 +68,8 @@ class ReplicaTraitsTest {
 
   private static ReplicaTraits traits(String words) {
     var spec = spec(words);
-    var observed = new Observed(words.contains("claimed"), _ -> !words.contains("alone"));
+    var shares = words.contains("share") ? List.of("/srv", "v") : List.<String>of();
+    var observed = new Observed(words.contains("claimed"), _ -> !words.contains("alone"), shares);
     return ReplicaTraits.of(spec, spec.getTaskTemplate(), observed);
   }
 

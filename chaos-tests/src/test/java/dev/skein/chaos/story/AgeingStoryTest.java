@@ -81,7 +81,7 @@ final class AgeingStoryTest {
           restart: on-failure
           command: [sh, -c, "date +%s >>/runs/times"]
           volumes: ["${RUNS}:/runs"]
-          x-skein: {schedule: "*/20 * * * * *", volume_roaming: true}
+          x-skein: {schedule: "*/20 * * * * *", volume_roaming: true, workload: stateless}
       volumes:
         data:
       """;

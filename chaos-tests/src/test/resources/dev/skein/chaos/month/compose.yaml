@@ -58,6 +58,8 @@ services:
       schedule: "${JOB_SCHEDULE}"
       # All nodes share that path.
       volume_roaming: true
+      # Runs only append, so one on a lost node need not hold up the next.
+      workload: stateless
 
 volumes:
   data:

@@ -29,11 +29,13 @@ import dev.skein.manager.service.restart.SharedNamespacePlanner;
 import dev.skein.manager.service.update.RevisionPlanner;
 import dev.skein.manager.service.update.UpdatePlanner;
 import dev.skein.manager.singleton.lease.LeaseGrants;
+import dev.skein.manager.singleton.lease.LostWriterPlanner;
 import dev.skein.manager.singleton.lease.SingletonLeasePlanner;
 import dev.skein.manager.stack.StackPlanner;
 import dev.skein.manager.stack.StopStartPlanner;
 import dev.skein.manager.tunnel.plan.TunnelPlanner;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
+import dev.skein.manager.volume.plan.SharePlanner;
 import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.plan.VolumeClaimPlanner;
 import dev.skein.manager.volume.plan.VolumeClaimReaper;
@@ -89,6 +91,8 @@ public final class Planners {
   private static List<Planner> trackData(TaskFactory tasks, IdSource ids) {
     var claims = new VolumeClaimPlanner();
     return List.of(
+        new SharePlanner(),
+        new LostWriterPlanner(),
         new VolumeJobPlanner(tasks, claims),
         claims,
         new VolumeClaimReaper(),

@@ -90,14 +90,19 @@ final class ClusterOccupancy {
         continue;
       }
       forgetDroppedRevisions(service);
-      for (var revision : service.getRevisionsList()) {
-        requirements.computeIfPresent(
-            new NodeReservations.Group(id, revision.getVersion()),
-            (group, earlier) -> NodeRequirements.of(revision(group, next)));
+      service.getRevisionsList().forEach(revision -> refresh(id, revision.getVersion(), next));
+      var before = state.service(id);
+      if (service.getSharesCount() > 0 || (before != null && before.getSharesCount() > 0)) {
+        refresh(id, service.getSpecVersion(), next);
       }
     }
     state = next;
     separate = new SeparateVolumes(next);
+  }
+
+  private void refresh(String serviceId, long version, ClusterState at) {
+    requirements.computeIfPresent(
+        new NodeReservations.Group(serviceId, version), (group, _) -> parse(group, at));
   }
 
   private void forgetDroppedRevisions(Service changed) {
@@ -448,18 +453,19 @@ final class ClusterOccupancy {
   }
 
   NodeRequirements requirementsOf(NodeReservations.Group group, ClusterState at) {
-    return requirements.computeIfAbsent(group, _ -> NodeRequirements.of(revision(group, at)));
+    return requirements.computeIfAbsent(group, _ -> parse(group, at));
   }
 
-  /// The revision that applies to a group: the current one if it only changes the placement.
+  /// Parses the revision that applies to a group: the current one if it only changes the placement.
   /// Otherwise waiting tasks would wait for outdated constraints.
-  private static SpecRevision revision(NodeReservations.Group group, ClusterState at) {
+  private static NodeRequirements parse(NodeReservations.Group group, ClusterState at) {
     var service = at.service(group.serviceId());
     if (service == null) {
-      return SpecRevision.getDefaultInstance();
+      return NodeRequirements.of(SpecRevision.getDefaultInstance());
     }
     var current = SpecRevisions.current(service);
     var own = SpecRevisions.find(service, group.specVersion());
-    return own == null || TaskChangeRules.isSame(own, current) ? current : own;
+    return NodeRequirements.of(
+        service, own == null || TaskChangeRules.isSame(own, current) ? current : own);
   }
 }

@@ -9,6 +9,7 @@ public enum NodeFilter {
   OUTDATED("skein is too old for the service"),
   VOLUME("volume missing"),
   SHARED_VOLUME("a shared volume is not"),
+  SHARE("network share not mounted"),
   RESOURCES("insufficient resources"),
   CONSTRAINTS("scheduling constraints not satisfied"),
   PLATFORM("unsupported platform"),

@@ -1,6 +1,7 @@
 package dev.skein.manager.plan.schedule;
 
 import dev.skein.common.text.LetterCase;
+import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.UnclaimedVolumes;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.cluster.FeatureLevels;
@@ -50,6 +51,7 @@ import org.jspecify.annotations.Nullable;
 /// @param placement the placement as written, for explanations and for its strategy
 /// @param featureLevel the lowest level of a program that understands the whole revision
 /// @param written the writable mounts whose files outlive a task
+/// @param shares the network shares that a node must have mounted
 /// @param task the revision's template, for its mounts
 public record NodeRequirements(
     String runtime,
@@ -68,12 +70,18 @@ public record NodeRequirements(
     Placement placement,
     int featureLevel,
     List<DataMount> written,
+    Shares.Required shares,
     TaskSpec task) {
   /// Aliases of architectures, with the names used for comparisons.
   private static final Map<String, String> ARCHITECTURES =
       Map.of("amd64", "x86_64", "arm64", "aarch64");
 
   public static NodeRequirements of(SpecRevision revision) {
+    return of(Service.getDefaultInstance(), revision);
+  }
+
+  /// Adds what the nodes have reported about the service's mounts.
+  public static NodeRequirements of(Service service, SpecRevision revision) {
     var task = revision.getTask();
     var placement = task.getPlacement();
     return new NodeRequirements(
@@ -96,6 +104,7 @@ public record NodeRequirements(
         placement,
         featureLevel(revision),
         DataMount.written(task),
+        Shares.Required.of(service, task),
         task);
   }
 
@@ -114,6 +123,7 @@ public record NodeRequirements(
   public static NodeRequirements of(Service service) {
     var spec = service.getSpec();
     return of(
+        service,
         SpecRevision.newBuilder()
             .setTask(spec.getTaskTemplate())
             .setSingleton(Singletons.isDeclared(spec))
@@ -187,6 +197,9 @@ public record NodeRequirements(
     }
     if (singleton && !has(node, Singletons.CAPABILITY)) {
       return NodeFilter.FENCING;
+    }
+    if (!shares.missingOn(node).isEmpty()) {
+      return NodeFilter.SHARE;
     }
     if (hardwareLack(node) != null) {
       return NodeFilter.HARDWARE;

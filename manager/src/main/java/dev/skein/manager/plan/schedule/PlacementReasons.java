@@ -117,6 +117,9 @@ public final class PlacementReasons {
       case SHARED_VOLUME ->
           "the services that share its volume need another node; --volume-roaming lets it start"
               + " here without their files";
+      case SHARE ->
+          "the %s is a network share, which this node has not mounted"
+              .formatted(requirements.shares().missingOn(node).getFirst().describe());
       case RESOURCES ->
           "insufficient resources: " + occupancy.of(node.getId()).shortage(node, requirements);
       case CONSTRAINTS -> "the constraint '" + requirements.violated(node) + "' does not hold";

@@ -62,7 +62,8 @@ public final class RequirementsCache {
   }
 
   private NodeRequirements requirementsOf(SpecRevision revision) {
-    return requirements.computeIfAbsent(revision.getVersion(), v -> NodeRequirements.of(revision));
+    return requirements.computeIfAbsent(
+        revision.getVersion(), _ -> NodeRequirements.of(service, revision));
   }
 
   /// Whether the task runs what the service now asks for, on a node where it may run. A revision

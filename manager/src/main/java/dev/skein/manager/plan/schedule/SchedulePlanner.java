@@ -11,6 +11,8 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.singleton.state.LeaseHolders;
+import dev.skein.manager.singleton.state.ShareWriters;
 import dev.skein.manager.vm.state.KeptDisks;
 import dev.skein.manager.volume.state.UnclaimedVolumes;
 import dev.skein.manager.volume.state.VolumeJobs;
@@ -63,6 +65,8 @@ public final class SchedulePlanner implements Planner {
   private final Set<NodeReservations.Group> waitingSharers = new HashSet<>();
   // The groups that join namespaces. Any change of an owner's task may release them.
   private final Set<NodeReservations.Group> waitingJoiners = new HashSet<>();
+  // The groups that wait for a lost writer. The end of a lease may release them.
+  private final Set<NodeReservations.Group> waitingWriters = new HashSet<>();
   private @Nullable NodeRankingCache order;
 
   @Override
@@ -78,6 +82,10 @@ public final class SchedulePlanner implements Planner {
     }
     waitingJoiners.retainAll(occupancy.waiting());
     groups.addAll(waitingJoiners);
+    waitingWriters.retainAll(occupancy.waiting());
+    if (dirty.cluster()) {
+      groups.addAll(waitingWriters);
+    }
     var round = new Round(state, now);
     round.place(groups);
     round.placements.forEach(occupancy::expect);
@@ -130,6 +138,7 @@ public final class SchedulePlanner implements Planner {
     private final SharedVolumeAffinity affinity;
     private final VolumeJobBlocks holds;
     private final StoppingWriters writers;
+    private final ShareWriters shareWriters;
     private final UpcomingServices upcoming;
     private final TaskStatus assignedStatus;
 
@@ -140,6 +149,7 @@ public final class SchedulePlanner implements Planner {
       this.affinity = new SharedVolumeAffinity(state);
       this.holds = new VolumeJobBlocks(state);
       this.writers = new StoppingWriters(state, occupancy);
+      this.shareWriters = new ShareWriters(state);
       this.assignedStatus =
           TaskFactory.status(TaskState.TASK_STATE_ASSIGNED, "scheduler assigned task to node", now)
               .build();
@@ -468,7 +478,39 @@ public final class SchedulePlanner implements Planner {
                   : "");
     }
 
-    private void assign(Task task, Node node) {
+    /// Returns the task with the lease that it is to have, or null if it waits for a lost writer.
+    /// This comes last: a lost task keeps its lease, and may continue, until a node can take over.
+    private @Nullable Task admitWriter(Task task, Node node) {
+      var service = state.service(task.getServiceId());
+      if (service == null || occupancy.requirementsOf(task, state).written().isEmpty()) {
+        return task;
+      }
+      var blocker = shareWriters.findBlocker(task);
+      var wait = blocker == null ? null : shareWriters.describe(blocker, service);
+      var lost = blocker == null ? null : state.task(blocker.writer().getTaskId());
+      if (lost != null && lost.getSingleton() && lost.getStandbyFor().equals(task.getId())) {
+        plan.update(lost.toBuilder().clearStandbyFor().build());
+      }
+      var admitted = task;
+      if (wait == null && shareWriters.takeLease(service, task, node)) {
+        admitted = task.toBuilder().setSingleton(true).build();
+        // A node waits only briefly for the lease of a task that it is told to start.
+        var startsAtOnce = task.getDesiredState() == TaskState.TASK_STATE_RUNNING;
+        wait = startsAtOnce ? LeaseHolders.waitForLease(state, service, admitted) : null;
+      }
+      if (wait == null) {
+        return admitted;
+      }
+      waitingWriters.add(ClusterOccupancy.group(task));
+      await(task, wait);
+      return null;
+    }
+
+    private void assign(Task unfenced, Node node) {
+      var task = admitWriter(unfenced, node);
+      if (task == null) {
+        return;
+      }
       var claimed = occupancy.claim(node, task, occupancy.requirementsOf(task, state));
       var assigned =
           task.toBuilder()
@@ -493,6 +535,11 @@ public final class SchedulePlanner implements Planner {
       }
       var lacksOwnNode = refusals.has(NodeFilter.MAX_REPLICAS);
       var advice = lacksOwnNode ? occupancy.separateVolumes().advise(task, occupancy) : "";
+      if (refusals.has(NodeFilter.SHARE)) {
+        advice +=
+            "; mount the share there, or run \"skein service update --volume-roaming %s\" to use whatever a node has instead"
+                .formatted(requirements.shares().service());
+      }
       explain(task, refusals.text(outcome) + advice);
     }
 

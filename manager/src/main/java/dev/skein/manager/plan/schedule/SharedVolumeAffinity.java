@@ -2,6 +2,7 @@ package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.stack.SharedVolumes;
@@ -193,6 +194,7 @@ public final class SharedVolumeAffinity {
         .forEach((name, service) ->
             specs.merge(
                 name, service.getSpec(), (next, now) -> now.getVolumeRoaming() ? now : next));
+    specs.replaceAll((_, spec) -> Shares.withoutReported(state, spec));
     members.put(stack, specs.values());
     return new SharedVolumes(NamespaceAffinity.withNamespaceVolumes(specs.values()));
   }

@@ -206,12 +206,11 @@ public final class ServiceCondition {
     if (task.getDesiredState() != TaskState.TASK_STATE_READY) {
       return false;
     }
-    if (task.getSingleton()) {
-      return LeaseHolders.waitOf(state, task) != null
-          && now.isAfter(
-              Times.instant(task.getCreatedAt())
-                  .plus(Defaults.stopGracePeriod(revisions().of(task).getTask()))
-                  .plus(RestartPlanner.PREDECESSOR_WAIT_MAX));
+    if (LeaseHolders.waitOf(state, task) != null) {
+      return now.isAfter(
+          Times.instant(task.getCreatedAt())
+              .plus(Defaults.stopGracePeriod(revisions().of(task).getTask()))
+              .plus(RestartPlanner.PREDECESSOR_WAIT_MAX));
     }
     var writer = Replicas.stoppingSoleWriter(state, service, SlotHistory.of(state, Slot.of(task)));
     return writer != null

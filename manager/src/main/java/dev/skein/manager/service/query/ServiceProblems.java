@@ -16,6 +16,7 @@ import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.singleton.state.ShareWriters;
 import dev.skein.manager.volume.query.StandbyProblems;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
@@ -56,6 +57,20 @@ public record ServiceProblems(ClusterState state, Service service, Instant now) 
     }
     var type = JobRuns.isJob(service) ? PROBLEM_TYPE_JOB_FAILED : PROBLEM_TYPE_REPLICAS_FAILING;
     var cause = standing.worstTask();
+    var writers = new ShareWriters(state);
+    for (var task : bad) {
+      var lost = TaskStates.isRunning(task) ? null : writers.findBlocker(task);
+      // It has an alert of its own, because repairing the node is only one way out.
+      if (lost != null && !lost.writer().getLeased() && NodeStates.isDown(lost.node())) {
+        var text =
+            "%s.%d waits, because its previous task may still write to a network share from node %s."
+                .formatted(name(), task.getSlot(), NodeNames.of(lost.node()));
+        return problem(
+                type, text, "To start it, %s.".formatted(ShareWriters.advise(lost.node(), service)))
+            .setCondition(standing.condition)
+            .build();
+      }
+    }
     var repair =
         SlotHistory.wasNeverAssigned(bad.getFirst()) && bad.getFirst().getRestarts() == 0
             ? "\"skein service explain %s\" says why no node takes it.".formatted(name())

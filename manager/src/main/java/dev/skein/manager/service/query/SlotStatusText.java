@@ -12,6 +12,7 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.singleton.state.FencedTasks;
 import dev.skein.manager.singleton.state.LeaseHolders;
+import dev.skein.manager.singleton.state.ShareWriters;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.network.Lans;
 import dev.skein.model.service.Defaults;
@@ -160,9 +161,12 @@ record SlotStatusText(
     }
     var writer = Replicas.stoppingSoleWriter(state, service, SlotHistory.of(state, Slot.of(task)));
     if (writer != null) {
-      return ("waits for the task before it to stop on node %s, or for that node to go down,"
-              + " because that task %s")
-          .formatted(node(writer), Replicas.traits(state, service, writer).whyStopFirst());
+      var isOnShare = !ShareWriters.ownFiles(service, writer).isEmpty();
+      return "waits for the task before it to stop on node %s, or for that node to %s, because that task %s"
+          .formatted(
+              node(writer),
+              isOnShare ? "be shut down and removed" : "go down",
+              Replicas.traits(state, service, writer).whyStopFirst());
     }
     return "waits for the task before it to stop" + lastEnd(task);
   }

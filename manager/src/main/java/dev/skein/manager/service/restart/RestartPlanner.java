@@ -20,6 +20,7 @@ import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.service.successor.Successors;
 import dev.skein.manager.service.successor.Successors.Reason;
 import dev.skein.manager.singleton.state.LeaseHolders;
+import dev.skein.manager.singleton.state.ShareWriters;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.service.Defaults;
@@ -44,7 +45,7 @@ import org.jspecify.annotations.Nullable;
 public final class RestartPlanner implements Planner {
   /// How long a replacement waits, beyond the stop grace period, for its predecessor to stop. A
   /// worker that can't kill a task must not keep the slot empty forever. SwarmKit's value. The
-  /// replacement of a sole writer instead waits until that has stopped or its node is down.
+  /// replacement of a sole writer instead waits until that has stopped; see also [ShareWriters].
   public static final Duration PREDECESSOR_WAIT_MAX = Duration.ofMinutes(1);
 
   /// How long a node that is down may take to return with a job's result: enough for a reboot.
@@ -106,6 +107,7 @@ public final class RestartPlanner implements Planner {
     private final Plan.Builder plan = Plan.builder();
     private final Map<String, RequirementsCache> services = new HashMap<>();
     private final Successors successors;
+    private final ShareWriters shareWriters;
     private final Set<Slot> jobPlaces = new HashSet<>();
 
     Round(ClusterState state, SlotHistories histories, Instant now) {
@@ -113,6 +115,7 @@ public final class RestartPlanner implements Planner {
       this.histories = histories;
       this.now = now;
       this.successors = new Successors(state, tasks, now);
+      this.shareWriters = new ShareWriters(state);
     }
 
     /// Examines all iterations of a job in the slot's place: a task that stopped in one iteration
@@ -288,13 +291,14 @@ public final class RestartPlanner implements Planner {
           || history.filling().stream().anyMatch(other -> awaitsStopOf(task, other))) {
         return;
       }
-      if (task.getSingleton()) {
-        // Its lease comes only after all others have stopped or are fenced.
-        if (!LeaseHolders.holds(state, task)) {
-          waiting.add(slot);
-          return;
-        }
-      } else if (history.hasOneStoppingBeside(task, state)) {
+      if ((task.getSingleton() && !LeaseHolders.holds(state, task))
+          || (TaskStates.isPlaced(task) && shareWriters.findBlocker(task) != null)) {
+        waiting.add(slot);
+        return;
+      }
+      // A declared singleton's lease comes only after all others have stopped or are fenced.
+      if (history.hasOneStoppingBeside(task, state)
+          && !LeaseHolders.isDeclared(service.service(), task)) {
         if (Replicas.stoppingSoleWriter(state, service.service(), history) != null) {
           waiting.add(slot);
           return;

@@ -6,11 +6,9 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.singleton.state.LeaseHolders;
 import dev.skein.manager.upgrade.state.Reboots;
-import dev.skein.model.network.Networks;
 import dev.skein.model.replica.Singletons;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
-import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.ScheduleConcurrency;
 import dev.skein.proto.v1.Service;
@@ -40,7 +38,6 @@ public final class SingletonRules {
 
   private static @Nullable String obstacle(ServiceSpec spec) {
     var mode = Mode.of(spec);
-    var task = spec.getTaskTemplate();
     if (mode.isPerNode()) {
       return "it runs a task on every node: use the mode replicated or replicated-job";
     } else if (spec.hasAutoscale()) {
@@ -56,16 +53,8 @@ public final class SingletonRules {
     } else if (UpdateStates.isStartFirst(spec.getUpdateConfig())
         || UpdateStates.isStartFirst(spec.getRollbackConfig())) {
       return "start-first runs two tasks at once: use stop-first for updates and rollbacks";
-    } else if (RuntimeKind.of(task) != RuntimeKind.CONTAINER) {
-      return "it runs %s, and only containers get a singleton's lease"
-          .formatted(RuntimeKind.of(task).plural());
-    } else if (Networks.joins(task, Networks.HOST)) {
-      return "it uses the network host, where its traffic can't be blocked: use another network";
-    } else if (!task.getContainerSpec().getNamespaceOwners().getNetwork().isEmpty()) {
-      return "it joins the network namespace of another service, whose traffic its fence would"
-          + " block too: give it its own network";
     }
-    return null;
+    return Singletons.whyNotFence(spec.getTaskTemplate());
   }
 
   /// Checks that a service can become a singleton now.

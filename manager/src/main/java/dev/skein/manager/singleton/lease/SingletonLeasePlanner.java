@@ -24,6 +24,7 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -160,9 +161,9 @@ public final class SingletonLeasePlanner implements Planner {
           grace.multipliedBy(2).plus(RestartPlanner.PREDECESSOR_WAIT_MAX));
     }
 
-    /// Gives a free lease to the service's oldest task that wants one. Returns whether a task may
-    /// still wait for it.
-    private boolean grant(String serviceId, Map<String, SingletonLease> byName) {
+    /// Gives each free lease to the service's oldest task that wants one. Returns whether a task
+    /// may still wait for it.
+    private boolean grant(String serviceId, SortedMap<String, SingletonLease> byName) {
       var service = state.service(serviceId);
       if (service == null) {
         return false;
@@ -174,16 +175,25 @@ public final class SingletonLeasePlanner implements Planner {
               .toList();
       var name = service.getSpec().getName();
       if (!wanting.isEmpty()
-          && !byName.containsKey(name)
           && ServiceStates.getsTasks(service)
           && (!Singletons.isDeclared(service.getSpec())
               || LeaseHolders.unfenced(state, service) == null)) {
-        SlotHistory.of(wanting).tasks().stream()
-            .filter(task -> !SlotHistory.isLost(task, state))
-            .findFirst()
-            .ifPresent(task -> byName.put(name, leaseFor(name, task)));
+        for (var task : SlotHistory.of(wanting).tasks()) {
+          var own = LeaseHolders.nameOf(service, task);
+          if (!SlotHistory.isLost(task, state) && !isTaken(own, byName)) {
+            byName.put(own, leaseFor(own, task));
+          }
+        }
       }
-      return !wanting.isEmpty() || byName.containsKey(name);
+      return !wanting.isEmpty() || isTaken(name, byName);
+    }
+
+    /// The names that begin with a service's name are adjacent.
+    private static boolean isTaken(String name, SortedMap<String, SingletonLease> byName) {
+      var service = name.split("/", -1)[0];
+      return byName.tailMap(service).keySet().stream()
+          .takeWhile(taken -> taken.startsWith(service))
+          .anyMatch(taken -> LeaseHolders.exclude(taken, name));
     }
 
     private static SingletonLease leaseFor(String serviceName, Task task) {

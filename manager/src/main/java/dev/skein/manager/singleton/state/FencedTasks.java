@@ -19,7 +19,8 @@ public final class FencedTasks {
     if (task.getLeaseWithheld() && TaskStates.isRunning(task)) {
       return LeaseHolders.isIncomplete(state.clusterOrEmpty())
           ? "it " + LeaseHolders.AFTER_RESTORE
-          : "it is a singleton, and its node has not renewed its lease with the leader";
+          : "it %s, and its node has not renewed its lease with the leader"
+              .formatted(LeaseHolders.whyLeased(state.service(task.getServiceId()), task));
     }
     return VolumeStandbys.isFenced(state, task) ? "the lease of its standby has run out" : null;
   }

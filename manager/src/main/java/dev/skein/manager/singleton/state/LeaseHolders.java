@@ -4,6 +4,7 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.replica.Singletons;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.NodePaths;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Service;
@@ -11,6 +12,7 @@ import dev.skein.proto.v1.SingletonLease;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
+import dev.skein.state.SpecRevisions;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
@@ -60,6 +62,23 @@ public final class LeaseHolders {
     return renewable(state, task.getId(), task.getNodeId()) != null;
   }
 
+  /// Whether the task has its lease by the workload `singleton`, and not as a share's sole writer.
+  public static boolean isDeclared(Service service, Task task) {
+    var revision = SpecRevisions.find(service, task.getSpecVersion());
+    return task.getSingleton() && (revision == null || revision.getSingleton());
+  }
+
+  /// Returns the name of the task's lease: its service's, or for a share's sole writer its slot's.
+  public static String nameOf(Service service, Task task) {
+    var name = service.getSpec().getName();
+    return isDeclared(service, task) ? name : name + "/" + task.getSlot();
+  }
+
+  /// Whether two leases can't be held at once. A service's lease covers those of its slots.
+  public static boolean exclude(String one, String other) {
+    return NodePaths.overlap(one, other);
+  }
+
   /// How long the node may run the task after a renewal.
   public static Duration length(SingletonLease lease) {
     return lease.getExtendedIndex() == 0 ? StandbySettings.LEASE : StandbySettings.LONG_LEASE;
@@ -84,21 +103,38 @@ public final class LeaseHolders {
         .filter(task -> !TaskStates.isTerminal(task.getStatus().getState()));
   }
 
-  /// Says what keeps a singleton's task from getting its lease, as in `waits for …`; null if it
-  /// waits for no lease.
+  /// Says which lease or lost writer keeps a prepared task from starting, as in `waits for …`; null
+  /// if there is none.
   public static @Nullable String waitOf(ClusterState state, Task task) {
-    var service = task.getSingleton() ? state.service(task.getServiceId()) : null;
-    if (service == null
-        || task.getDesiredState() != TaskState.TASK_STATE_READY
-        || !TaskStates.isPlaced(task)) {
+    var isPrepared =
+        task.getDesiredState() == TaskState.TASK_STATE_READY && TaskStates.isPlaced(task);
+    var service = isPrepared ? state.service(task.getServiceId()) : null;
+    if (service == null) {
       return null;
     }
+    var writers = new ShareWriters(state);
+    var blocker = writers.findBlocker(task);
+    if (blocker != null) {
+      return writers.describe(blocker, service);
+    }
+    return task.getSingleton() ? waitForLease(state, service, task) : null;
+  }
+
+  /// Says what keeps the task from getting its lease; null if nothing does.
+  public static @Nullable String waitForLease(ClusterState state, Service service, Task task) {
     if (isIncomplete(state.clusterOrEmpty())) {
       return AFTER_RESTORE;
     }
     for (var lease : all(state)) {
-      if (lease.getServiceName().equals(service.getSpec().getName())) {
-        return holds(state, task) ? null : waitFor(lease, NodeNames.ofId(state, lease.getNodeId()));
+      if (exclude(lease.getServiceName(), nameOf(service, task))) {
+        var node = NodeNames.ofId(state, lease.getNodeId());
+        if (holds(state, task)) {
+          return null;
+        }
+        return lease.getRevoked()
+            ? waitForExpiry(lease, node)
+            : "waits for the previous task on node %s to stop, because it %s"
+                .formatted(node, whyLeased(service, task));
       }
     }
     var earlier = Singletons.isDeclared(service.getSpec()) ? unfenced(state, service) : null;
@@ -109,12 +145,15 @@ public final class LeaseHolders {
     return earlier == null ? null : "waits for " + describeUnfenced(state, earlier);
   }
 
-  private static String waitFor(SingletonLease lease, String node) {
-    return lease.getRevoked()
-        ? "waits %d s for the lease of the previous task on node %s to expire"
-            .formatted(length(lease).plus(StandbySettings.MARGIN).toSeconds(), node)
-        : "waits for the previous task on node %s to stop, because it is a singleton"
-            .formatted(node);
+  static String waitForExpiry(SingletonLease lease, String node) {
+    return "waits %d s for the lease of the previous task on node %s to expire"
+        .formatted(length(lease).plus(StandbySettings.MARGIN).toSeconds(), node);
+  }
+
+  static String whyLeased(@Nullable Service service, Task task) {
+    return service == null || isDeclared(service, task)
+        ? "is a singleton"
+        : "is the only writer of a network share";
   }
 
   private static String describeUnfenced(ClusterState state, Task task) {

@@ -5,7 +5,9 @@ import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotData;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.KeptDisks;
+import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.task.TaskStates;
@@ -246,7 +248,12 @@ public final class VolumeClaimPlanner implements Planner {
   private static List<String> sources(
       ClusterState state, Service service, TaskSpec spec, Task task) {
     var sources = new ArrayList<>(VolumeLocator.volumesOf(spec));
-    sources.addAll(VolumeLocator.pathsOf(state, service, spec));
+    // On a node that reports no shares, a path pins only what the previous release pinned.
+    var node = state.node(task.getNodeId());
+    if ((node != null && Shares.areReportedBy(state, node)) || Stacks.isInProject(state, service)) {
+      sources.addAll(VolumeLocator.pathsOf(state, service, spec));
+    }
+    sources.removeAll(service.getSharesList());
     if (VolumeLocator.handsOn(state, service)) {
       sources.addAll(
           VolumeLocator.anonymous(service, task.getSlot(), withData(state, task.getNodeId())));

@@ -95,6 +95,7 @@ public final class UnclaimedVolumes {
   public List<String> sources() {
     var sources = new ArrayList<>(VolumeLocator.volumesOf(spec));
     sources.addAll(NodePaths.of(spec).keySet());
+    sources.removeAll(service.getSharesList());
     // Each node has its own data under a name that depends on the node.
     sources.removeIf(source -> source.contains("{{") && source.contains(".Node"));
     return sources;

@@ -185,14 +185,15 @@ class SoleWriterTest {
   }
 
   @Test
-  void theWaitForASoleWriterBecomesAProblemAndEndsWhenItsNodeIsDown() {
+  void theWaitForASoleWriterBecomesAProblemAndEndsWhenItsNodeIsRemoved() {
     var old = start(db(1, NFS));
     breakDiskOfA();
     passWhileStuck(is(old));
     var problem = new ServiceProblems(world.state(), world.service("db"), world.now()).ofTasks();
-    assertThat(problem.getText()).contains("to stop on node a, or for that node to go down");
+    assertThat(problem.getText())
+        .contains("to stop on node a, or for that node to be shut down and removed");
 
-    world.nodeState("a", NodeState.NODE_STATE_DOWN).work();
+    world.nodeState("a", NodeState.NODE_STATE_DOWN).work().removeNode("a").work();
 
     assertThat(nodes()).contains("b");
   }
@@ -313,16 +314,6 @@ class SoleWriterTest {
     world.fail(world.slot("db", 2)).settle();
 
     assertThat(world.task(lost.getId()).getStandbyFor()).isEmpty();
-  }
-
-  @Test
-  void aLostSoleWriterIsNotTakenBackBesideItsSuccessor() {
-    var old = start(db(1, NFS));
-    world.nodeState("a", NodeState.NODE_STATE_DOWN).work();
-
-    world.nodeState("a", NodeState.NODE_STATE_READY).settle();
-
-    assertThat(world.live("db")).hasSize(1).noneMatch(is(old));
   }
 
   @ParameterizedTest

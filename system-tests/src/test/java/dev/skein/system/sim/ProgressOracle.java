@@ -289,8 +289,7 @@ final class ProgressOracle {
     for (var each : data) {
       var writer = each.slot.serviceId();
       // A service also finds the data that a removed service has left in its volume.
-      if (each.slot.equals(slot.place())
-          || ids.contains(writer)
+      if (ids.contains(writer)
           || (!writer.equals(slot.serviceId()) && wanted.pinnedData().contains(each.storage))) {
         anchors.add(each.nodeId);
       }
@@ -300,12 +299,15 @@ final class ProgressOracle {
           .filter(TaskStates::isPlaced)
           .forEach(task -> anchors.add(task.getNodeId()));
     }
-    // A constraint that excludes the node releases the replica.
+    // A constraint releases the replica from the data of others, but never from its own.
     for (var node : state.nodes().values()) {
       if (!PlacementOracle.satisfiesConstraints(wanted, node)) {
         anchors.remove(node.getId());
       }
     }
+    data.stream()
+        .filter(each -> each.slot.equals(slot.place()))
+        .forEach(each -> anchors.add(each.nodeId));
     return anchors;
   }
 

@@ -65,12 +65,11 @@ final class VolumeInvariant {
     return wanted.isEmpty() || !wanted.getLast().getId().equals(task.getId());
   }
 
-  /// Constraints may release a replica, and the runs of a job may overlap.
+  /// The runs of a job may overlap.
   private static boolean isTied(Task task, ClusterState state) {
     var service = state.service(task.getServiceId());
     return service != null
         && service.getSpec().getMode().hasReplicated()
-        && !Demand.current(service).pinnedData().isEmpty()
-        && service.getSpec().getTaskTemplate().getPlacement().getConstraintsCount() == 0;
+        && !Demand.current(service).pinnedData().isEmpty();
   }
 }

@@ -83,6 +83,10 @@ final class SecondWriterLosses {
     StartFirstWriters.findSingleWriterMounts(after, service.getSpec()).stream()
         .filter(mount -> !writes(chosenBy, mount))
         .forEach(mount -> places.add("on the " + mount.describe()));
+    if (service.getOverlapsOnAnonymousData()
+        && (was == null || !was.getOverlapsOnAnonymousData())) {
+      places.add("on an anonymous volume with data");
+    }
     if (places.isEmpty()
         && WorkloadGroups.isClustered(service)
         && (chosenBy == null || !WorkloadGroups.isClustered(chosenBy))) {

@@ -14,6 +14,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.review.Consent;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
@@ -141,6 +142,16 @@ class SecondWritersTest extends StackWorld {
   }
 
   @Test
+  void aPathsSingleWriterIsNotCreatedAgainWithMoreReplicas() throws Rejection {
+    create(writer("db", 1, "bind"));
+    removeByHand("db");
+    world.passWorking(ofSeconds(10));
+
+    assertThatThrownBy(() -> create(writer("db", 2, "bind")))
+        .hasMessageContaining("path /srv/data");
+  }
+
+  @Test
   void placementDoesNotSeparateTheWritersOfAShare() throws Rejection {
     create(spread(writer("db", 1, "nfs")));
 
@@ -188,7 +199,8 @@ class SecondWritersTest extends StackWorld {
     create(spread(writer("db", 3, kind)));
 
     assertThat(nodes("db")).containsExactlyInAnyOrder("a", "b");
-    assertThat(reason("db", 3)).contains("data of another replica on 2 nodes");
+    assertThat(reason("db", 3))
+        .contains("data of another replica on 2 nodes", "\"skein service scale db=2\"");
     restart("db");
     assertThat(nodes("db")).containsExactlyInAnyOrder("a", "b");
   }
@@ -209,6 +221,20 @@ class SecondWritersTest extends StackWorld {
     world.drain("b").passWorking(ofSeconds(60));
 
     assertThat(nodes("kv")).containsOnlyOnce("a");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"data", "bind", "data-{{.Task.Slot}}"})
+  void theServicesOfAGroupGetAVolumeEach(String kind) throws Rejection {
+    for (var name : List.of("one", "two", "three")) {
+      spec(name).mergeFrom(writer(name, 1, kind).build());
+      spec(name).setWorkload(Workload.WORKLOAD_CLUSTERED).setWorkloadGroup("kv");
+      deploy();
+      world.passWorking(ofSeconds(60));
+    }
+
+    assertThat(nodes("one", "two", "three")).containsExactlyInAnyOrder("a", "b");
+    assertThat(reason("three", 1)).contains("data of another replica on 2 nodes", "add a node");
   }
 
   @Test
@@ -315,6 +341,29 @@ class SecondWritersTest extends StackWorld {
     consent = Consent.parse("none");
     restart("db");
     create(startFirst(writer("web", 2, kind)).setVolumeTogether(true));
+  }
+
+  @Test
+  void startFirstNeedsConsentOnceAnImagesVolumeHasData() throws Rejection {
+    var spec = startFirst(writer("db", 1, "data"));
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().clearMounts();
+    create(spec);
+    restart("db");
+    world.node(
+        task("db").getNodeId(),
+        node -> {
+          var volumes = node.getDescriptionBuilder().getVolumesBuilder();
+          volumes.addWithData(AnonymousVolumes.name("db.1", "/data"));
+          return node;
+        });
+    world.work();
+
+    update("db", it -> it.putLabels("team", "shop"));
+    assertThatThrownBy(() -> restart("db")).hasMessageContaining("--accept-losses second-writer");
+    consent = Consent.parse("second-writer");
+    restart("db");
+    consent = Consent.parse("none");
+    restart("db");
   }
 
   @Test

@@ -533,7 +533,8 @@ public final class SchedulePlanner implements Planner {
         explain(task, refusals.text(besideTheOldOne(task)));
         return;
       }
-      var lacksOwnNode = refusals.has(NodeFilter.MAX_REPLICAS);
+      var lacksOwnNode =
+          refusals.has(NodeFilter.OTHER_REPLICA) || refusals.has(NodeFilter.MAX_REPLICAS);
       var advice = lacksOwnNode ? occupancy.separateVolumes().advise(task, occupancy) : "";
       if (refusals.has(NodeFilter.SHARE)) {
         advice +=

@@ -31,6 +31,7 @@ import dev.skein.manager.vm.admission.VmImageRules;
 import dev.skein.manager.volume.admission.StandbyRules;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.BackupRepositories;
+import dev.skein.manager.volume.state.StartFirstWriters;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.network.Ports;
 import dev.skein.model.service.Defaults;
@@ -179,6 +180,7 @@ public final class ServiceAdmission {
     changed = NameAuthors.recorded(state, changed, restored::contains);
     changed = withAuth(changed, request.getRegistryAuth());
     if (!request.getRollback()) {
+      changed = StartFirstWriters.recordAnonymousOverlap(state, service, changed);
       checkRoom(service, changed);
     } else if (changed.getJobStatus().getWaiting() && !JobRuns.isScheduled(changed)) {
       warnings.add(

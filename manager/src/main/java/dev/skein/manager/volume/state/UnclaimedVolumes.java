@@ -3,6 +3,7 @@ package dev.skein.manager.volume.state;
 import dev.skein.common.time.Times;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeLocator.Home;
 import dev.skein.model.node.NodeStates;
@@ -211,6 +212,8 @@ public final class UnclaimedVolumes {
     var other = user(claim);
     return other != null
         && !other.getSpec().getVolumeRoaming()
+        // Each member of a cluster needs its own data.
+        && !WorkloadGroups.key(other).equals(WorkloadGroups.key(service))
         && (hasData || NodePaths.isPath(claim.getVolume()) || writes(other, claim.getVolume()));
   }
 

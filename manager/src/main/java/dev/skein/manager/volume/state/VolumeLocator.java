@@ -1,7 +1,6 @@
 package dev.skein.manager.volume.state;
 
 import dev.skein.manager.node.NodeNames;
-import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
@@ -11,9 +10,7 @@ import dev.skein.model.volume.DataMount;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSpec;
-import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
@@ -88,33 +85,6 @@ public final class VolumeLocator {
     /// Describes the home, for example `volume data on node w1`.
     public String describe(ClusterState state, int slot) {
       return NodePaths.describe(volume(state, slot)) + " on node " + NodeNames.of(node);
-    }
-
-    /// Whether the task would start while an earlier task of its replica still writes to the
-    /// volume: a task that ran on while its node was cut off, or a task of a service that was just
-    /// removed.
-    public boolean isOccupied(Task task, ClusterState state) {
-      // A task that is only to be ready waits for its predecessor anyway, and may pull meanwhile.
-      if (NodeStates.isDown(node) || task.getDesiredState() != TaskState.TASK_STATE_RUNNING) {
-        return false;
-      }
-      for (var other : state.tasksOfNode(node.getId())) {
-        var service = state.service(other.getServiceId());
-        if (service == null || TaskStates.isTerminal(other.getStatus().getState())) {
-          continue;
-        }
-        var isPredecessor =
-            other.getSlot() == task.getSlot()
-                && !TaskStates.wantsToRun(other)
-                && service.getSpec().getName().equals(claim.getService());
-        if (isPredecessor
-            || (service.getPendingDelete()
-                && !AnonymousVolumes.isName(claim.getVolume())
-                && mounts(service, claim.getVolume()))) {
-          return true;
-        }
-      }
-      return false;
     }
   }
 

@@ -57,6 +57,17 @@ class VolumeCommandsTest {
   }
 
   @Test
+  void abandoningNamesReplicasAndSendsNothingIfOneIsMalformed() throws IOException {
+    try (var skein = new CommandLineFixture().on("POST /skein/v1/services/", "{}")) {
+      assertThat(skein.run(words("volume abandon db.1 db")).err()).contains("give SERVICE.SLOT");
+      assertThat(skein.requestLines()).noneMatch(line -> line.startsWith("POST"));
+
+      assertThat(skein.run(words("volume abandon my.db.12")).out()).isEqualTo("my.db.12\n");
+      assertThat(skein.requestLines()).contains("POST /skein/v1/services/my.db/abandon?slot=12");
+    }
+  }
+
+  @Test
   void standbysAreListedWithTheirNodesAndAges() throws IOException {
     var volumes =
         """

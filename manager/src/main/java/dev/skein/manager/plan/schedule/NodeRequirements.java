@@ -130,6 +130,28 @@ public record NodeRequirements(
             .build());
   }
 
+  NodeRequirements withoutConstraints() {
+    return new NodeRequirements(
+        runtime,
+        List.of(),
+        platforms,
+        reservations,
+        hostPorts,
+        fixedPorts,
+        networks,
+        sctp,
+        privileged,
+        singleton,
+        hardware,
+        spreadOver,
+        maxReplicasPerNode,
+        placement.toBuilder().clearConstraints().build(),
+        featureLevel,
+        written,
+        shares,
+        task);
+  }
+
   /// The nodes to which a service's replicas must return, by slot.
   public Map<Integer, VolumeLocator.Home> homes(ClusterState state, String serviceId) {
     var service = state.service(serviceId);

@@ -323,7 +323,7 @@ public final class SchedulePlanner implements Planner {
         return;
       }
       var wait = new HomeWait(state, task, home);
-      var obstacle = wait.obstacle(occupancy.requirementsOf(task, state));
+      var obstacle = wait.obstacle(requirementsOn(home.node(), task));
       if (obstacle != null) {
         explain(task, wait.text() + obstacle);
       } else if (writers.hasPredecessor(task, home.node().getId())) {
@@ -346,12 +346,24 @@ public final class SchedulePlanner implements Planner {
           : node;
     }
 
+    /// For the same reason, such a task returns to a node that its constraints have come to
+    /// exclude.
+    private NodeRequirements requirementsOn(@Nullable Node node, Task task) {
+      var requirements = occupancy.requirementsOf(task, state);
+      return node != null
+              && task.getSlot() > 0
+              && !requirements.constraintsHold(node)
+              && VolumeJobs.hasCreated(state, task, node.getId())
+          ? requirements.withoutConstraints()
+          : requirements;
+    }
+
     /// Places a task on the only node that it may have, once there is room.
     ///
     /// @param otherwise begins the explanation while it waits
     private void placeOn(@Nullable Node only, Task task, String otherwise) {
       var node = only == null ? null : asOpenTo(task, only);
-      var requirements = occupancy.requirementsOf(task, state);
+      var requirements = requirementsOn(only, task);
       var refusals = new FilterCounts(requirements.runtime());
       var refusal = node == null ? NodeFilter.NOT_READY : requirements.refusalOf(node);
       if (node != null && refusal == null) {

@@ -2,6 +2,7 @@ package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.state.AbandonedVolumes;
 import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -64,6 +65,7 @@ public final class SharedVolumeAffinity {
       var node =
           Stream.concat(homes(sharer.service()), places(sharer, occupancy))
               .filter(own::constraintsHold)
+              .filter(each -> service == null || !AbandonedVolumes.isReleased(service, each))
               .findFirst()
               .orElse(null);
       if (node != null) {

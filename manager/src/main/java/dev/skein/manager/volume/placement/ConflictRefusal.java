@@ -45,10 +45,14 @@ record ConflictRefusal(
           "To move the data with this change, run \"skein node update --move-volumes%s %s\""
               .formatted(nodeFlags(oldSpec, node.getSpec()), NodeNames.of(node));
     } else {
+      var commands = serviceCommands(first);
       move =
-          "To move the data with this change, run \"%s\", or add the service label %s=%d"
-              .formatted(
-                  serviceCommand(first), DataRequests.MOVE_LABEL, first.service().getSpecVersion());
+          "To move the data with this change, run \"%s\"".formatted(String.join(" && ", commands));
+      if (commands.size() == 1) {
+        move +=
+            ", or add the service label %s=%d"
+                .formatted(DataRequests.MOVE_LABEL, first.service().getSpecVersion());
+      }
     }
     return "nothing was changed, because %s has its data in the %s, and that node would violate the constraint '%s'%s. %s. %s"
         .formatted(
@@ -91,7 +95,7 @@ record ConflictRefusal(
   }
 
   /// The services that share the volumes move along, so they must drop their old constraints first.
-  private String serviceCommand(Conflict conflict) {
+  private List<String> serviceCommands(Conflict conflict) {
     var name = conflict.service().getSpec().getName();
     var group =
         VolumeGroup.of(
@@ -109,7 +113,7 @@ record ConflictRefusal(
                 constraintFlags("rm", before, after, name),
                 constraintFlags("add", after, before, name),
                 name));
-    return String.join(" && ", commands);
+    return commands;
   }
 
   /// Returns a flag for each constraint that the service has only in the first state.

@@ -324,7 +324,7 @@ public final class UnclaimedVolumes {
     var found = new TreeMap<String, Node>();
     anonymous.of(task.getSlot()).forEach(it -> found.put(it.node().getId(), it.node()));
     var lastNode = state.node(last);
-    if (lastNode != null && declaresAnonymous()) {
+    if (lastNode != null && (declaresAnonymous() || abandoned.getNodeIdsCount() > 0)) {
       found.put(last, lastNode);
     }
     if (seeksNamed && isAlone && !volumes.isEmpty()) {

@@ -9,7 +9,9 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.NodeState;
@@ -152,6 +154,16 @@ class DataPlacementTest {
   }
 
   @Test
+  void aReplicaThatAFailedMoveHasStoppedStartsAgainWithItsData() throws Rejection {
+    updateAndMove(db(ON_A));
+    VolumeWorld.reach(world, move().getId(), VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING);
+    world.nodeState("a", NodeState.NODE_STATE_DOWN).work();
+    VolumeWorld.report(world, move().getId());
+
+    assertThat(node()).isEqualTo("z");
+  }
+
+  @Test
   void aMoveWithoutATargetIsRefusedAndSaysWhy() {
     assertThatThrownBy(() -> updateAndMove(db("node.hostname==b")))
         .hasMessageContaining("the constraint 'node.hostname==b' of service db does not hold")
@@ -239,6 +251,48 @@ class DataPlacementTest {
   @Test
   void aReplicaWithoutDataHasNothingToAbandon() {
     assertThatThrownBy(() -> abandon(2)).hasMessageContaining("db.2 has no data");
+  }
+
+  @Test
+  void abandoningABindMountAllowsTheConstraint() throws Rejection {
+    UnaryOperator<ServiceSpec.Builder> bound =
+        spec -> {
+          var container = spec.getTaskTemplateBuilder().getContainerSpecBuilder();
+          container.getMountsBuilder(0).setType(MountType.MOUNT_TYPE_BIND).setSource("/srv/pg");
+          return spec;
+        };
+    world.update("db", _ -> bound.apply(db("node.hostname==z")));
+    assertThat(node()).isEqualTo("z");
+    assertThatThrownBy(() -> update(bound.apply(db(ON_A))))
+        .hasMessageContaining("\"skein volume abandon db.1\"")
+        .hasMessageNotContaining("--move-volumes");
+
+    abandon(1);
+    assertThat(node()).isEqualTo("z");
+    update(bound.apply(db(ON_A)));
+    assertThat(node()).isEqualTo("a");
+  }
+
+  @Test
+  void abandonedAnonymousDataDoesNotDrawTheReplicaBack() throws Rejection {
+    var spec = db(SSD);
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().clearMounts();
+    world.update("db", _ -> spec).drain("a").work().passWorking(Duration.ofMinutes(1));
+    world.node(
+        "z",
+        node -> {
+          node.getDescriptionBuilder()
+              .getVolumesBuilder()
+              .addWithData("db.1.anonymous-6f1c2a9e03b7");
+          return node;
+        });
+    world.work().availability("a", NodeAvailability.NODE_AVAILABILITY_ACTIVE).drain("z");
+    assertThat(node()).isEmpty();
+
+    abandon(1);
+    assertThat(node()).isEqualTo("a");
+    world.availability("z", NodeAvailability.NODE_AVAILABILITY_ACTIVE);
+    assertThat(nodeAfterACrash()).isEqualTo("a");
   }
 
   @Test
@@ -337,5 +391,16 @@ class DataPlacementTest {
     assertThat(removeZ())
         .hasSize(2)
         .anyMatch(warning -> warning.startsWith("node z has the only copy of volume archive,"));
+  }
+
+  @Test
+  void abandonedDataOfASharerDoesNotHoldTheReplica() throws Rejection {
+    var stack = "com.docker.stack.namespace";
+    world.update("db", spec -> spec.putLabels(stack, "shop"));
+    world.create(VolumeWorld.stateful("dump", "data").putLabels(stack, "shop")).work();
+    removeZ();
+
+    abandon(1);
+    assertThat(node()).isEqualTo("a");
   }
 }

@@ -6,9 +6,11 @@ import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
+import dev.skein.proto.v1.ScheduleConcurrency;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSpec;
+import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.Workload;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
@@ -159,6 +161,26 @@ record Demand(Service service, long version, TaskSpec task, EndpointSpec endpoin
     return writableStorage().stream()
         .filter(
             it -> it.kind == Storage.Kind.LOCAL_VOLUME || (it.kind == Storage.Kind.BIND && !roams))
+        .toList();
+  }
+
+  /// The network shares on which the spec tolerates no second writer, even from a lost node.
+  List<Storage> ownShares() {
+    var spec = service.getSpec();
+    if (isPerNode()
+        || spec.getUpdateConfig().getOrder() == UpdateOrder.UPDATE_ORDER_START_FIRST
+        || spec.getSchedule().getConcurrency() == ScheduleConcurrency.SCHEDULE_CONCURRENCY_ALLOW) {
+      return List.of();
+    }
+    var slots =
+        spec.hasAutoscale()
+            ? spec.getAutoscale().getMax()
+            : Math.max(
+                spec.getMode().getReplicated().getReplicas(),
+                spec.getMode().getReplicatedJob().getTotalCompletions());
+    var isShared = slots > 1 || spec.getVolumeTogether();
+    return writableStorage().stream()
+        .filter(it -> !dataOnNode().contains(it) && (it.isPerSlot() || !isShared))
         .toList();
   }
 

@@ -7,6 +7,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateConfig;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.UpdateState;
@@ -38,6 +39,9 @@ final class ProgressOracle {
   /// The slots that have had no place since before their service's latest revision.
   private final Set<Slot> pendingBeforeUpdate = new HashSet<>();
 
+  /// The tasks without a lease that may write, and whose nodes have not reported their end.
+  private final Map<String, Task> shareWriters = new TreeMap<>();
+
   private record Data(Slot slot, Demand.Storage storage, String nodeId) {}
 
   ProgressOracle(SimulatedCluster cluster) {
@@ -54,6 +58,9 @@ final class ProgressOracle {
 
   void committed(Commit commit) {
     for (var change : commit.changes()) {
+      if (change.after() instanceof Task task && !task.getNodeId().isEmpty()) {
+        followShareWriter(task, commit.after());
+      }
       if (change.before() instanceof Service before
           && change.after() instanceof Service after
           && before.getSpecVersion() != after.getSpecVersion()) {
@@ -67,6 +74,28 @@ final class ProgressOracle {
         pendingBeforeUpdate.remove(Slot.of(task));
       }
     }
+  }
+
+  private void followShareWriter(Task task, ClusterState state) {
+    var observed = task.getStatus().getState();
+    if (TaskStates.isTerminal(observed) && observed != TaskState.TASK_STATE_ORPHANED) {
+      shareWriters.remove(task.getId());
+    } else if (!task.getSingleton() && !Demand.of(task, state).writableStorage().isEmpty()) {
+      shareWriters.put(task.getId(), task);
+    }
+  }
+
+  /// The sole writer of a share waits for a task without a lease that may run on a dead node.
+  private boolean waitsForShareWriter(Task task) {
+    var shares = Demand.of(task, cluster.state()).ownShares();
+    var isPerSlot = shares.stream().allMatch(Demand.Storage::isPerSlot);
+    return !shares.isEmpty()
+        && !works(task)
+        && shareWriters.values().stream()
+            .filter(old -> old.getServiceId().equals(task.getServiceId()))
+            .filter(old -> !isPerSlot || old.getSlot() == task.getSlot())
+            .filter(old -> cluster.state().node(old.getNodeId()) != null)
+            .anyMatch(old -> !cluster.worker(old.getNodeId()).isPowered());
   }
 
   /// The tasks of each slot that are desired to run.
@@ -103,7 +132,7 @@ final class ProgressOracle {
       isDone = false;
       var isOutdated = tasks.stream().noneMatch(task -> isUpdated(task, wanted));
       var isServing = tasks.stream().anyMatch(this::works);
-      if (tasks.stream().anyMatch(this::mayStayEnded)
+      if (tasks.stream().anyMatch(task -> mayStayEnded(task) || waitsForShareWriter(task))
           || (isOutdated && isUpdateBlocked(wanted, slots, isServing))) {
         continue;
       }

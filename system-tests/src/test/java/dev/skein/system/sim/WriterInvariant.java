@@ -13,9 +13,11 @@ import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.UpdateState;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -25,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// Two tasks of a slot may write at once only if the user chose start-first or overlapping runs, if
 /// the service's replicas share the storage anyway, or if one replaces the other on a node that was
-/// down.
+/// down. On a network share that has one writer, the lost task must be fenced.
 final class WriterInvariant {
   /// The tasks with writable storage, by id. A process may outlive its task in the state.
   private final Map<String, Writer> writers = new HashMap<>();
@@ -35,6 +37,9 @@ final class WriterInvariant {
 
   /// The ids of the services that have been rolled back.
   private final Set<String> rolledBack = new HashSet<>();
+
+  /// The tasks whose services have kept their shares to one writer ever since their creation.
+  private final Set<String> exclusive = new HashSet<>();
 
   /// @param demand with the service as it was when the task was created
   private record Writer(Slot slot, Demand demand) {}
@@ -46,6 +51,7 @@ final class WriterInvariant {
         var demand = Demand.of(task, state);
         if (!demand.writableStorage().isEmpty()) {
           writers.put(task.getId(), new Writer(Slot.of(task).place(), demand));
+          exclusive.add(task.getId());
         }
       } else if (change.after() instanceof Service service
           && service.getUpdateStatus().getState() == UpdateState.UPDATE_STATE_ROLLBACK_STARTED) {
@@ -55,7 +61,18 @@ final class WriterInvariant {
         commit.before().tasksOfNode(node.getId()).forEach(task -> lost.add(task.getId()));
       }
     }
+    exclusive.removeIf(id -> !writers.containsKey(id) || !keepsShares(writers.get(id), state));
     lost.removeIf(id -> !writers.containsKey(id) || isAloneAgain(state.task(id), state));
+  }
+
+  private static boolean keepsShares(Writer writer, ClusterState state) {
+    var was = writer.demand;
+    var service = state.service(was.service().getId());
+    return service != null
+        && !was.ownShares().isEmpty()
+        && new Demand(service, was.version(), was.task(), was.endpoint())
+            .ownShares()
+            .equals(was.ownShares());
   }
 
   private static boolean isAloneAgain(@Nullable Task task, ClusterState state) {
@@ -68,7 +85,7 @@ final class WriterInvariant {
   /// Checks a task whose process is about to start.
   void starts(String taskId, SimulatedWorker where, Collection<SimulatedWorker> workers) {
     var starting = writers.get(taskId);
-    if (starting == null || lost.contains(taskId)) {
+    if (starting == null) {
       return;
     }
     for (var worker : workers) {
@@ -77,10 +94,15 @@ final class WriterInvariant {
         if (running == null
             || id.equals(taskId)
             || !running.slot.equals(starting.slot)
-            || lost.contains(id)) {
+            || worker.leases().isFenced(id)) {
           continue;
         }
-        for (var storage : starting.demand.writableStorage()) {
+        var guarded = new ArrayList<>(starting.demand.writableStorage());
+        if (lost.contains(id) || lost.contains(taskId)) {
+          var areExclusive = exclusive.contains(id) && exclusive.contains(taskId);
+          guarded.retainAll(areExclusive ? running.demand.ownShares() : List.of());
+        }
+        for (var storage : guarded) {
           require(
               !running.demand.writableStorage().contains(storage)
                   || (storage.kind() == Demand.Storage.Kind.LOCAL_VOLUME && worker != where)

@@ -133,7 +133,11 @@ public final class VolumeBackupStates {
     var health = service == null || cron(service) == null ? Health.UNSCHEDULED : Health.OK;
     var problem = "";
     if (ended != null && ended.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_FAILED) {
-      problem = "failed at %s: %s".formatted(seconds(ended.getPhaseSince()), ended.getMessage());
+      var where =
+          ended.getSourceNodeId().equals(group.nodeId())
+              ? ""
+              : ", when it was on node " + VolumeJobs.nodeName(state, ended.getSourceNodeId());
+      problem = "failed at %s%s: %s".formatted(seconds(ended.getPhaseSince()), where, ended.getMessage());
       var isRecent = now.isBefore(Times.instant(ended.getPhaseSince()).plus(FAILURE_BY_HAND));
       if (service != null || (isRecent && ended.getOrigin().isEmpty())) {
         health = Health.FAILED;

@@ -23,6 +23,7 @@ import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.proto.v1.Workload;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
@@ -281,5 +282,21 @@ class VolumeBackupPlannerTest {
     assertThat(runningBackups()).isEmpty();
     world.pass(ofMinutes(6));
     assertThat(runningBackups()).containsExactly("kv1");
+  }
+
+  @Test
+  void aFailureNamesItsOwnNodeAfterTheVolumeHasMoved() throws Exception {
+    world.create(hourly("db", "data")).work().pass(ofHours(1));
+    var failed = VolumeJobs.failed(jobs().getFirst(), "no space", world.now()).toBuilder();
+    failed.setSourceDone(failed.getPhase());
+    world.change(ChangeSets.update(Kinds.VOLUME_JOB, failed.build()));
+    VolumeWorld.join(world, "a");
+    var move = VolumeWorld.draft("move", VolumeJobType.VOLUME_JOB_TYPE_MOVE, "a");
+    VolumeWorld.begin(world, move, "z", "data");
+    VolumeWorld.reach(world, "move", VOLUME_JOB_PHASE_DONE);
+
+    assertThat(attention())
+        .map(status -> status.nodeId() + " " + status.problem())
+        .containsExactly("a failed at 2026-01-01T01:00:00Z, when it was on node z: no space");
   }
 }

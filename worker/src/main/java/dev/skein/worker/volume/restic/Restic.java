@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 
 /// Runs restic on one repository. None of the host's own settings or keys reach restic, and the
@@ -37,6 +38,7 @@ final class Restic implements AutoCloseable {
   private static final Duration FIRST_PATIENCE = Duration.ofSeconds(30);
 
   private static final Duration PATIENCE = Duration.ofMinutes(2);
+  private static final int UNLOCKED_TRIES = 5;
   private static final int MFD_CLOEXEC = 1;
   private static final Pattern ID = Pattern.compile("\"id\": *\"(\\w+)\"");
 
@@ -212,23 +214,44 @@ final class Restic implements AutoCloseable {
 
   private String text(Duration patience, List<String> arguments)
       throws IOException, InterruptedException {
-    var text = new StringBuilder();
     Function<BufferedReader, String> reader =
         output -> {
+          var text = new StringBuilder();
           output.lines().filter(_ -> text.length() < 4096).forEach(text::append);
           return text.toString();
         };
-    return start(cache, arguments).await(reader, patience, _ -> {}).output();
+    return await(() -> builder(cache, arguments), reader, patience, _ -> {}).output();
   }
 
-  /// @param reader reads the output to its end, on another thread
+  /// Runs a command, and repeats one without a lock if a prune has removed a file that it needs.
+  /// Real losses stay missing.
+  private <T> ResticProcess.Result<T> await(
+      Supplier<Subprocess> builder,
+      Function<BufferedReader, T> reader,
+      Duration patience,
+      ProgressWatch watch)
+      throws IOException, InterruptedException {
+    for (var tries = 1; ; tries++) {
+      try {
+        return new ResticProcess(builder.get(), sshLog, server, this::saySilent)
+            .await(reader, patience, watch);
+      } catch (ResticProcess.Outdated e) {
+        if (tries == UNLOCKED_TRIES) {
+          throw e;
+        }
+        say("reading again, because the repository has changed", 0, 0);
+      }
+    }
+  }
+
+  /// @param reader reads the output to its end, on another thread; again if the run is repeated
   <T> ResticProcess.Result<T> run(
       Path directory,
       List<String> arguments,
       Function<BufferedReader, T> reader,
       ProgressWatch watch)
       throws IOException, InterruptedException {
-    return start(directory, arguments).await(reader, PATIENCE, watch);
+    return await(() -> builder(directory, arguments), reader, PATIENCE, watch);
   }
 
   /// Works like [#run], for a command that reads a directory in which containers write.
@@ -249,16 +272,8 @@ final class Restic implements AutoCloseable {
   /// Runs a command whose standard input or output is a file.
   void pipe(List<String> arguments, Redirect input, Redirect output)
       throws IOException, InterruptedException {
-    var builder = builder(cache, arguments).stdin(input).stdout(output);
-    start(builder).await(out -> out.lines().count(), PATIENCE, _ -> {});
-  }
-
-  private ResticProcess start(Path directory, List<String> arguments) throws IOException {
-    return start(builder(directory, arguments));
-  }
-
-  private ResticProcess start(Subprocess builder) throws IOException {
-    return new ResticProcess(builder, sshLog, server, this::saySilent);
+    Supplier<Subprocess> builder = () -> builder(cache, arguments).stdin(input).stdout(output);
+    await(builder, out -> out.lines().count(), PATIENCE, _ -> {});
   }
 
   private Subprocess builder(Path directory, List<String> arguments) {

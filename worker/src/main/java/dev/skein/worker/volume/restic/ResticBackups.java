@@ -322,7 +322,7 @@ public final class ResticBackups implements BackupEngine {
     } catch (ResticProcess.Locked _) {
       // The lock's node may be the one whose loss this restore mends. The files are verified.
       arguments.add(1, "--no-lock");
-      unlocked(() -> restic.run(Path.of("/"), arguments, output -> output.lines().count(), watch));
+      restic.run(Path.of("/"), arguments, output -> output.lines().count(), watch);
     }
     if (!Files.isDirectory(target.resolve("_data"), LinkOption.NOFOLLOW_LINKS)) {
       throw new IOException("snapshot " + id + " holds no volume");
@@ -349,6 +349,8 @@ public final class ResticBackups implements BackupEngine {
       try {
         reading.run();
         return;
+      } catch (ResticProcess.Outdated repeated) {
+        throw repeated;
       } catch (IOException e) {
         if (tries == UNLOCKED_TRIES || !MISSING.matcher(String.valueOf(e.getMessage())).find()) {
           throw e;

@@ -41,6 +41,9 @@ final class ResticProcess {
   /// The message of a failure begins with these words.
   static final String MISSING = "there is no repository";
 
+  private static final Pattern MISSING_FILE =
+      Pattern.compile("<(data|index)/.*(does not exist|no such file|not found)");
+
   /// Pairs of what restic or ssh says and what it means. The first that matches counts.
   private static final List<Map.Entry<String, String>> CAUSES =
       List.of(
@@ -70,6 +73,15 @@ final class ResticProcess {
     }
   }
 
+  /// A run without a lock has missed a file of the repository, which a prune may have replaced.
+  static final class Outdated extends IOException {
+    private static final long serialVersionUID = 1;
+
+    Outdated(String message) {
+      super(message);
+    }
+  }
+
   /// The repository has stopped answering.
   static final class Silent extends IOException {
     private static final long serialVersionUID = 1;
@@ -88,10 +100,12 @@ final class ResticProcess {
   private final String server;
   private final Consumer<Boolean> silence;
   private final boolean isBackup;
+  private final boolean isUnlocked;
   private final List<String> said = new CopyOnWriteArrayList<>();
   private volatile String unread = "";
   private volatile boolean vanished;
   private volatile boolean hopeless;
+  private volatile String missingFile = "";
 
   /// @param silence hears every second whether the server has been silent for a while
   ResticProcess(Subprocess builder, Path sshLog, String server, Consumer<Boolean> silence)
@@ -100,6 +114,7 @@ final class ResticProcess {
     this.server = server;
     this.sshLog = sshLog;
     isBackup = builder.command().contains("backup");
+    isUnlocked = builder.command().contains("--no-lock");
     process = builder.tied(INT).start();
     process.getOutputStream().close();
   }
@@ -165,6 +180,11 @@ final class ResticProcess {
     } else if (line.startsWith("error:") && unread.isEmpty()) {
       unread = line;
     }
+    if (isUnlocked && MISSING_FILE.matcher(whole).find()) {
+      // restic would go on asking for that file, although only a new index leads to its content.
+      missingFile = line;
+      hopeless = true;
+    }
     // Later versions of restic would try these again for a quarter of an hour.
     hopeless |=
         whole.endsWith("no space left on device")
@@ -193,6 +213,9 @@ final class ResticProcess {
       if (line.contains("repository is already locked")) {
         return new Locked(line.substring(line.indexOf("repository is already locked")));
       }
+    }
+    if (!missingFile.isEmpty()) {
+      return new Outdated("the repository lacks a file: " + missingFile);
     }
     for (var cause : CAUSES) {
       var line = said.stream().filter(Pattern.compile(cause.getKey()).asPredicate()).findFirst();

@@ -5,6 +5,7 @@ import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.admission.OmittedMounts;
 import dev.skein.manager.volume.placement.ConstraintConflicts;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Dependency;
@@ -49,6 +50,9 @@ final class DeploymentReview {
     var isRollback = Stacks.latest(stack).getRestores() > 0;
     if (!isRollback) {
       ConstraintConflicts.requireNoNew(before, after.state(), deployed.now());
+      for (var service : Stacks.definition(after.state(), Stacks.latest(stack)).getServicesList()) {
+        OmittedMounts.checkChange(before, after.state(), service.getSpec().getName());
+      }
     }
     var pruned = isRollback ? List.<String>of() : Stacks.latest(stack).getRemovalsList();
     var found =

@@ -188,6 +188,7 @@ class RolesTest {
       system.df system.doctor token.create token.list token.remove user.create user.inspect
       user.list user.remove user.update view.drain view.last-known volume.create volume.inspect volume.list volume.users
       volume.prune volume.remove volume.move volume.discard volume.recover volume-job.cancel volume.backup
+      volume.inspect-cluster volume.remove-cluster
       volume.checkpoint volume.revert volume.failover volume.forget repository.check
       volume.restore volume.snapshots repository.create repository.update repository.remove
       channel.list channel.create channel.remove alert.test alert.mutes alert.mute alert.unmute

@@ -54,7 +54,7 @@ final class CopyBench {
       run("rm back/data");
       print("cp from " + where, tar, skein + " cp volume:copied:/. back");
       run("cmp files/data back/data; rm -r peer back");
-      MoveMethods.skein(node, "volume rm copied");
+      MoveMethods.skein(node, "volume rm --node self copied");
     }
   }
 

@@ -236,6 +236,14 @@ public final class StackAdmission {
     }
   }
 
+  /// Whether the name is that of no present stack. Refuses the names of other users' stacks.
+  boolean isGone(ClusterState state, String name) throws Rejection {
+    requireSeen(state, name);
+    return NAME.matcher(name).matches()
+        && state.byName(Kinds.STACK, name) == null
+        && Stacks.members(state, Kinds.SERVICE, name).isEmpty();
+  }
+
   /// Decides a rollback that keeps all protections.
   public Decision rollback(ClusterState state, RollbackStackRequest request) throws Rejection {
     return rollback(state, request, Set.of());

@@ -34,6 +34,7 @@ import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
 import io.grpc.Status;
 import io.grpc.StatusException;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
@@ -47,6 +48,9 @@ public record StackRequests(
     VolumeQueries nodes,
     IdSource ids,
     InstantSource clock) {
+  /// A node removes a task's container shortly after it has reported the task's end.
+  private static final Duration CONTAINER_REMOVAL_TIME = Duration.ofSeconds(15);
+
   public DeployStackResponse deploy(DeployStackRequest request)
       throws StatusException, InterruptedException {
     var admission = admission();
@@ -96,6 +100,10 @@ public record StackRequests(
   public DeployStackResponse remove(String name, boolean volumes)
       throws StatusException, InterruptedException {
     var admission = admission();
+    var latest = UnaryResponse.await(store.read());
+    if (volumes && admission.isGone(latest, name) && recalled(latest) == null) {
+      return new RemovedStackVolumes(store::state, nodes, name).remove(CONTAINER_REMOVAL_TIME);
+    }
     var change = new ChangeStack(name, state -> admission.remove(state, name, volumes), true);
     return carryOut(change, false);
   }

@@ -136,7 +136,9 @@ final class CopyStoryTest {
     cli.ok(words("volume create pg"));
     assertThat(cli.fails(words("cp volume:pg:/ -"))).contains("choose one with --node");
     assertThat(cli.ok(words("volume prune -af"))).doesNotContain("pg");
-    cli.ok(words("volume rm pg"));
+    assertThat(cli.fails(words("volume rm pg"))).contains("m1, w1", "choose one with --node");
+    assertThat(cli.fails(words("volume rm --node w1 pg"))).contains("in use by service db");
+    cli.ok(words("volume rm --node m1 pg"));
   }
 
   @Test

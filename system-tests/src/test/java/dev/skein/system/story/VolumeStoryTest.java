@@ -128,8 +128,16 @@ final class VolumeStoryTest {
     assertThat(cli.ok(words("volume prune -f"))).contains(anonymous).doesNotContain("shop_files");
     assertThat(docker.ok(words("volume prune -af --filter label!=keep"))).contains("shop_files");
 
-    assertThat(cli.ok(words("volume ls")))
-        .isEqualToIgnoringWhitespace("DRIVER VOLUME NAME local mine");
+    worker.cli().ok(words("volume create remote"));
+    assertThat(worker.cli().ok(words("volume ls")))
+        .isEqualToIgnoringWhitespace("DRIVER VOLUME NAME local remote");
+    assertThat(cli.ok(words("volume ls"))).containsPattern("(?s)mine +m1.*remote +w1");
+    assertThat(cli.ok(words("volume ls -q"))).isEqualToIgnoringNewLines("mine");
+    assertThat(docker.fails(words("volume rm remote"))).contains("no such volume");
+    assertThat(cli.ok(words("volume inspect -f {{.Mountpoint}} remote")))
+        .startsWith(worker.data().toString());
+    cli.ok(words("volume rm remote"));
+    assertThat(worker.cli().ok(words("volume ls -q"))).isBlank();
     assertThat(cli.ok(words("volume inspect --pretty mine"))).contains("keep=yes");
     cli.ok(words("volume rm -f mine nothing"));
     assertThat(docker.fails(words("volume inspect mine"))).contains("no such volume");
@@ -211,7 +219,7 @@ final class VolumeStoryTest {
 
     cli.ok(words("service update -d --volume-roaming db"));
 
-    awaitOutput("volume ls", "db-1");
+    awaitOutput("volume ls -q", "db-1");
     Tasks.awaitRunning(manager, "db", 1);
   }
 

@@ -34,7 +34,9 @@ final class StackRemoveCommand {
                 + " use --volumes.")
         .flags(
             Flag.bool("detach", 'd', "Do not wait for the tasks to stop"),
-            Flag.bool("volumes", "Also remove volumes, retaining copies for one day"),
+            Flag.bool(
+                "volumes",
+                "Also remove volumes, even of a removed stack, retaining copies for one day"),
             Confirmation.FORCE,
             Confirmation.STRICT,
             Confirmation.ACCEPT_LOSSES)

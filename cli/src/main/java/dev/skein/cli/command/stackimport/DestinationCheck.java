@@ -86,7 +86,7 @@ record DestinationCheck(
           && !volume.hasRetired()
           && !volume.getNodeId().equals(node.fact("node"))) {
         refusals.add(
-            "node %s has a volume %s: import to that node with --to, or run \"skein volume rm %2$s\" there if you don't need its data"
+            "node %s has a volume %s: import to that node with --to, or run \"skein volume rm --node %1$s %2$s\" if you don't need its data"
                 .formatted(volume.getNode(), volume.getName()));
       }
     }

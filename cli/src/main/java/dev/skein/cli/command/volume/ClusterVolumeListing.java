@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 
 /// `skein volume ls --cluster`
 final class ClusterVolumeListing {
-  private static final List<String> FILTERS = List.of("dangling", "name", "node");
+  static final List<String> FILTERS = List.of("dangling", "name", "node");
 
   private ClusterVolumeListing() {}
 

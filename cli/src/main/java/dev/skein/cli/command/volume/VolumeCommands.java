@@ -2,6 +2,7 @@ package dev.skein.cli.command.volume;
 
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.HumanUnits;
@@ -96,8 +97,9 @@ public final class VolumeCommands {
   private static Leaf ls() {
     return Leaf.of(
             "[OPTIONS]",
-            "List volumes on this node. Filters: dangling, driver, label, name. Filters"
-                + " with --cluster: dangling, name, node.")
+            "List volumes: on a manager those of all nodes, and otherwise those of this node. With"
+                + " --quiet, --format, or the filter driver or label, list only this node's unless"
+                + " you add --cluster. Filters for all nodes: dangling, name, node.")
         .flags(
             ListingFlags.FILTER, ListingFlags.FORMAT, Flag.bool("quiet", 'q', "Print only names"))
         .flags(
@@ -116,6 +118,24 @@ public final class VolumeCommands {
     if (arguments.is("cluster")) {
       return ClusterVolumeListing.print(context, arguments, client);
     }
+    if (Json.flag(client.object("/info"), "Swarm.ControlAvailable")) {
+      var filters = ListingFlags.of(arguments).keySet();
+      // Scripts pass the names on to "volume rm", and must not get more of them unasked.
+      var isForScript = arguments.is("quiet") || arguments.has("format");
+      if (filters.contains("node")
+          || (!isForScript && ClusterVolumeListing.FILTERS.containsAll(filters))) {
+        try {
+          return ClusterVolumeListing.print(context, arguments, client);
+        } catch (ApiException e) {
+          if (e.status() != VolumeLookup.UNAVAILABLE || filters.contains("node")) {
+            throw e;
+          }
+          context.warn("only this node's volumes are listed: " + e.getMessage());
+        }
+      } else if (!isForScript) {
+        context.warn("with this filter, only this node's volumes are listed");
+      }
+    }
     JsonObject found = client.object(ListingFlags.target("/volumes", arguments));
     Json.texts(found, "Warnings").forEach(context::printError);
     Listing<JsonElement> listing =
@@ -129,13 +149,20 @@ public final class VolumeCommands {
   }
 
   private static Leaf inspect() {
-    return Leaf.of("[OPTIONS] VOLUME [VOLUME...]", "Show detailed information on volumes, as JSON.")
-        .flags(InspectPrinter.FORMAT, InspectPrinter.PRETTY)
+    return Leaf.of(
+            "[OPTIONS] VOLUME [VOLUME...]",
+            "Show detailed information on volumes, as JSON. A manager searches all nodes.")
+        .flags(InspectPrinter.FORMAT, InspectPrinter.PRETTY, VolumeLookup.NODE)
         .naming(Naming.VOLUMES)
         .examples("skein volume inspect --format '{{.Mountpoint}}' data")
         .readOnly()
-        .calls(
-            InspectPrinter.of("volume", InspectPrinter.below("/volumes"), VolumeCommands::pretty));
+        .calls((context, arguments, client) -> {
+          var lookup = new VolumeLookup(context, arguments, client);
+          InspectPrinter.Fetch fetch =
+              (_, _, name) -> client.object(lookup.findToRead(name).toString());
+          return InspectPrinter.of("volume", fetch, VolumeCommands::pretty)
+              .run(context, arguments, client);
+        });
   }
 
   private static String pretty(JsonObject volume) {
@@ -152,8 +179,9 @@ public final class VolumeCommands {
   private static Leaf rm() {
     return Leaf.of(
             "[OPTIONS] VOLUME [VOLUME...]",
-            "Remove volumes and their data, unless a container or service references them.")
-        .flags(Flag.bool("force", 'f', "Do not fail if a volume does not exist"))
+            "Remove volumes and their data, unless a container or service references them. A"
+                + " manager searches all nodes.")
+        .flags(Flag.bool("force", 'f', "Do not fail if a volume does not exist"), VolumeLookup.NODE)
         .flags(
             Flag.bool(
                 "ignore-services", "Remove even if a service with no tasks references the volume"))
@@ -166,14 +194,17 @@ public final class VolumeCommands {
       CommandContext context, Arguments arguments, EngineClient client, String name)
       throws IOException {
     RequestTarget query =
-        RequestTarget.of("/volumes", name)
+        new VolumeLookup(context, arguments, client)
+            .findToRemove(name)
             .withSwitch("ignoreServices", arguments.is("ignore-services"));
     client.delete(query.withSwitch("force", arguments.is("force")).toString());
     context.println(name);
   }
 
   private static Leaf prune() {
-    return Leaf.of("[OPTIONS]", "Remove anonymous volumes that no container or service references.")
+    return Leaf.of(
+            "[OPTIONS]",
+            "Remove this node's anonymous volumes that no container or service references.")
         .flags(
             Flag.bool("all", 'a', "Remove unused named volumes too"),
             Confirmation.FORCE,

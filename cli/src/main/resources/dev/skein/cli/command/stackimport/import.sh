@@ -176,7 +176,7 @@ locate() {
       ! mountpoint -q "$1" || stage=$1/.importing
       ;;
     *)
-      data=$(skein volume inspect --format '{{.Mountpoint}}' "$1" 2>/dev/null) || data=
+      data=$(skein volume inspect --node self --format '{{.Mountpoint}}' "$1" 2>/dev/null) || data=
       stage=${data%/*}/importing
       ;;
   esac
@@ -224,7 +224,7 @@ do_prepare() {
     *)
       if ! is_empty "$data"; then
         must "volume $2" skein volume create "$2"
-        must "volume $1 could not be set aside" mv -T "$data" "$(skein volume inspect --format '{{.Mountpoint}}' "$2")"
+        must "volume $1 could not be set aside" mv -T "$data" "$(skein volume inspect --node self --format '{{.Mountpoint}}' "$2")"
       fi
       must "volume $1" skein volume create --label "com.docker.stack.namespace=$3" "$1"
       locate "$1"

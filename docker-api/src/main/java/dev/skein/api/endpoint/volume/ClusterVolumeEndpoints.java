@@ -20,8 +20,10 @@ import dev.skein.proto.v1.DiscardVolumeRequest;
 import dev.skein.proto.v1.FailoverVolumeRequest;
 import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
+import dev.skein.proto.v1.NodeVolumeRef;
 import dev.skein.proto.v1.RecoverVolumeRequest;
 import dev.skein.proto.v1.RevertVolumeRequest;
+import dev.skein.proto.v1.Volume;
 import dev.skein.proto.v1.VolumeJobList;
 import dev.skein.proto.v1.VolumeJobQuery;
 import io.grpc.StatusException;
@@ -38,6 +40,13 @@ public record ClusterVolumeEndpoints(ControlClient control) {
     return List.of(
         operation("GET /skein/v1/volumes?name&node", "volume.list-cluster", VIEW)
             .answers(ClusterVolumeList.class, request -> leader().list(query(request))),
+        operation("GET /skein/v1/nodes/{node}/volumes/{name}", "volume.inspect-cluster", ADMIN)
+            .answers(Volume.class, request -> leader().inspect(volume(request).build())),
+        operation(
+                "DELETE /skein/v1/nodes/{node}/volumes/{name}?force&ignoreServices",
+                "volume.remove-cluster",
+                ADMIN)
+            .answersEmpty(204, this::remove),
         operation("POST /skein/v1/volumes/{name}/move", "volume.move", ADMIN)
             .takes(MoveVolumeRequest.class)
             .answers(VolumeJobList.class, this::move),
@@ -79,6 +88,20 @@ public record ClusterVolumeEndpoints(ControlClient control) {
         .setName(request.query("name", ""))
         .setNode(request.query("node", ""))
         .build();
+  }
+
+  private static NodeVolumeRef.Builder volume(ApiRequest<?> request) {
+    return NodeVolumeRef.newBuilder()
+        .setNode(request.parameter("node"))
+        .setName(request.parameter("name"));
+  }
+
+  private void remove(ApiRequest<?> request) throws StatusException {
+    var ref =
+        volume(request)
+            .setForce(request.flag("force"))
+            .setIgnoreServices(request.flag("ignoreServices"));
+    var _ = patientLeader().remove(ref.build());
   }
 
   private VolumeJobList checkpoint(ApiRequest<CheckpointVolumeRequest> request)

@@ -34,9 +34,11 @@ import dev.skein.proto.v1.FailoverVolumeRequest;
 import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodeVolumeRef;
 import dev.skein.proto.v1.RecoverVolumeRequest;
 import dev.skein.proto.v1.RevertVolumeRequest;
 import dev.skein.proto.v1.UserRole;
+import dev.skein.proto.v1.Volume;
 import dev.skein.proto.v1.VolumeInventory;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobList;
@@ -120,6 +122,21 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
                 .thenComparing(ClusterVolume::getNode))
         .forEach(list::addVolumes);
     return list.build();
+  }
+
+  @Override
+  public void inspect(NodeVolumeRef ref, StreamObserver<Volume> caller) {
+    UnaryResponse.to(caller, () -> new NodeVolumeRequests(read(), questions).inspect(ref));
+  }
+
+  @Override
+  public void remove(NodeVolumeRef ref, StreamObserver<Empty> caller) {
+    UnaryResponse.to(
+        caller,
+        () -> {
+          new NodeVolumeRequests(read(), questions).remove(ref, PATIENCE);
+          return Empty.getDefaultInstance();
+        });
   }
 
   @Override

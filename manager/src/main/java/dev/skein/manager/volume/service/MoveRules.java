@@ -85,7 +85,7 @@ final class MoveRules {
       if (VolumeFinder.stored(target, name) != null) {
         throw precondition(
             "node %s has a volume %s of its own, which a move never overwrites: if you don't need"
-                + " its data, run \"skein volume rm %s\" on that node",
+                + " its data, run \"skein volume rm --node self %s\" on that node",
             to, name, name);
       }
       bytes += volume.getBytes();

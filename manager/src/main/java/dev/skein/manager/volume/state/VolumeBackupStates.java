@@ -137,7 +137,8 @@ public final class VolumeBackupStates {
           ended.getSourceNodeId().equals(group.nodeId())
               ? ""
               : ", when it was on node " + VolumeJobs.nodeName(state, ended.getSourceNodeId());
-      problem = "failed at %s%s: %s".formatted(seconds(ended.getPhaseSince()), where, ended.getMessage());
+      problem =
+          "failed at %s%s: %s".formatted(seconds(ended.getPhaseSince()), where, ended.getMessage());
       var isRecent = now.isBefore(Times.instant(ended.getPhaseSince()).plus(FAILURE_BY_HAND));
       if (service != null || (isRecent && ended.getOrigin().isEmpty())) {
         health = Health.FAILED;

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.Empty;
 import dev.skein.common.time.Times;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.MutationExecutor;
@@ -17,10 +18,12 @@ import dev.skein.proto.v1.ClusterVolumeQuery;
 import dev.skein.proto.v1.CopyRequest;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.FailoverVolumeRequest;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.NodeVolumeRef;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.StoredVolume;
@@ -41,6 +44,7 @@ import io.grpc.stub.StreamObserver;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -68,10 +72,14 @@ class ClusterVolumeServiceTest {
           Map::of,
           ids,
           () -> NOW);
+  private final List<String> removed = new ArrayList<>();
   private Principal caller = Principals.LEADER;
 
   private CompletableFuture<Boolean> answer(String node, DispatcherMessage message) {
     var disk = disks.get(node);
+    if (message.getVolumeQuestion().hasRemove()) {
+      removed.add(node + "/" + message.getVolumeQuestion().getRemove());
+    }
     var answer = VolumeAnswer.newBuilder().setId(message.getVolumeQuestion().getId());
     return CompletableFuture.completedFuture(
         disk != null && questions.deliver(node, answer.setInventory(disk).build()));
@@ -240,7 +248,7 @@ class ClusterVolumeServiceTest {
     volume("n2", "data");
 
     refused(request(), "the nodes n1, n2 each have a volume data: choose one with --from");
-    refused(request().setFrom("n1"), "skein volume rm data");
+    refused(request().setFrom("n1"), "skein volume rm --node self data");
   }
 
   @Test
@@ -356,5 +364,29 @@ class ClusterVolumeServiceTest {
     assertThat(job.getStandbyId()).isEqualTo("standby");
     assertThat(job.getSourceLost()).isTrue();
     assertThatThrownBy(() -> failover(false)).hasMessageContaining("is under way");
+  }
+
+  private void remove(NodeVolumeRef.Builder ref) {
+    this.<Empty>call(observer -> service.remove(ref.build(), observer));
+  }
+
+  @Test
+  void anAdminRemovesAVolumeOfAnyNodeUnlessAServiceNeedsIt() {
+    var db = requireNonNull(store.state().service("s")).toBuilder();
+    var container = db.getSpecBuilder().getTaskTemplateBuilder().getContainerSpecBuilder();
+    container.addMountsBuilder().setType(MountType.MOUNT_TYPE_VOLUME).setSource("data");
+    commit(ChangeSets.update(db.build()));
+    var ref = NodeVolumeRef.newBuilder().setNode("n1").setName("data");
+
+    assertThatThrownBy(() -> remove(ref)).hasMessageContaining("--ignore-services --node n1 data");
+    assertThatThrownBy(() -> remove(ref.clone().setNode("n2"))).hasMessageContaining("no such");
+    remove(ref.clone().setNode("n2").setForce(true));
+    caller = Principal.newBuilder().setUser("ci").setRole(UserRole.USER_ROLE_DEPLOYER).build();
+    assertThatThrownBy(() -> remove(ref.setIgnoreServices(true))).hasMessageContaining("admin");
+    assertThat(removed).isEmpty();
+
+    caller = Principals.LEADER;
+    remove(ref);
+    assertThat(removed).containsExactly("n1/data");
   }
 }

@@ -20,6 +20,7 @@ import org.slf4j.LoggerFactory;
 /// Answers the leader's questions about this node's volumes. Thread-safe; calls block.
 public final class VolumeQueryHandler implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(VolumeQueryHandler.class);
+  private static final String STACK_LABEL = "com.docker.stack.namespace";
 
   private final VolumeJobExecutor site;
   private final VolumeStaging staging;
@@ -48,6 +49,8 @@ public final class VolumeQueryHandler implements AutoCloseable {
         case DISCARD -> discard(question.getDiscard());
         case RECOVER -> recover(question.getRecover());
         case SET_ASIDE -> staging.store().setAsideUnlessUsed(question.getSetAside());
+        case INSPECT -> answer.setVolume(staging.store().get(question.getInspect()));
+        case REMOVE -> remove(question.getRemove());
         case DATA ->
             answer
                 .setFound(ForeignData.OF_NODE.among(question.getData()))
@@ -58,6 +61,13 @@ public final class VolumeQueryHandler implements AutoCloseable {
       answer.setError(String.valueOf(e.getMessage()));
     }
     return answer.setId(question.getId()).build();
+  }
+
+  private void remove(String name) throws IOException {
+    var users = staging.store().removeUnlessUsed(name);
+    if (!users.isEmpty()) {
+      throw new IOException("remove " + name + ": volume is in use - " + users);
+    }
   }
 
   private void discard(String id) throws IOException {
@@ -110,6 +120,7 @@ public final class VolumeQueryHandler implements AutoCloseable {
     try {
       var volume = staging.store().get(name);
       stored.setAnonymous(volume.containsLabels(VolumeStore.ANONYMOUS));
+      stored.setStack(volume.getLabelsOrDefault(STACK_LABEL, ""));
       stored.setExternal(volume.getOptionsCount() > 0);
     } catch (IOException e) {
       LOG.debug("volume {} is listed without its description", name, e);

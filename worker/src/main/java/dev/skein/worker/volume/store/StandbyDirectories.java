@@ -149,7 +149,7 @@ public final class StandbyDirectories {
     for (var name : job.getVolumesList()) {
       if (store.exists(name)) {
         throw new IOException(
-            "it has another volume %1$s: run \"skein volume rm %1$s\" on that node, or keep the service from it with a constraint"
+            "it has another volume %1$s: run \"skein volume rm --node self %1$s\" on that node, or keep the service from it with a constraint"
                 .formatted(name));
       }
     }

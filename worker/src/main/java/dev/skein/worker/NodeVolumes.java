@@ -133,7 +133,7 @@ final class NodeVolumes implements AutoCloseable {
             VolumeJobExecutor.PATIENCE);
     site = new VolumeJobExecutor(parts);
     questions = new VolumeQueryHandler(site, parts);
-    watcher = new VolumeWatcher(containers);
+    watcher = new VolumeWatcher(containers, config.nanoTime());
     images = new StandbyImageFetcher(containers);
   }
 

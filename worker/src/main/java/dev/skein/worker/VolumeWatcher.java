@@ -1,7 +1,6 @@
 package dev.skein.worker;
 
 import dev.skein.common.time.Backoff;
-import dev.skein.common.time.Times;
 import dev.skein.common.time.Wait;
 import dev.skein.host.file.DiskCaches;
 import dev.skein.host.file.DiskSpace;
@@ -10,7 +9,6 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeShares;
 import dev.skein.proto.v1.NodeVolumeNames;
 import dev.skein.worker.agent.Agent;
-import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.container.ContainerRuntime;
 import dev.skein.worker.volume.store.NetworkFileSystems;
 import dev.skein.worker.volume.store.VolumeInventory;
@@ -18,17 +16,18 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Comparator;
+import java.util.Collections;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Keeps the list of volumes in the node's description up to date, and has replicas hand on the
-/// anonymous volumes that their tasks got from an earlier release. Thread-safe.
+/// Keeps the list of volumes in the node's description up to date, and runs [ReplicaVolumes].
+/// Thread-safe.
 final class VolumeWatcher implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(VolumeWatcher.class);
 
@@ -36,15 +35,24 @@ final class VolumeWatcher implements AutoCloseable {
   private static final Backoff PAUSE =
       new Backoff(Duration.ofMillis(250), WorkerNode.DESCRIBE_PERIOD);
 
+  /// Until a first write is reported, a replica whose node fails starts elsewhere without it.
+  private static final Duration FIRST_WRITE_POLL = Duration.ofSeconds(2);
+
+  /// Many or large volumes slow that poll down, so that it takes at most 1% of the time.
+  private static final int PAUSE_PER_COST = 100;
+
   private final ContainerRuntime containers;
+  private final LongSupplier nanoTime;
   private final Semaphore changes = new Semaphore(0);
   private volatile @Nullable NodeVolumeNames names;
   private volatile NodeShares shares = NodeShares.getDefaultInstance();
+  private volatile List<String> outdated = List.of();
   private volatile long room = -1;
   private volatile Set<Path> secondDisks = Set.of();
   private volatile boolean closed;
 
-  VolumeWatcher(ContainerRuntime containers) {
+  VolumeWatcher(ContainerRuntime containers, LongSupplier nanoTime) {
+    this.nanoTime = nanoTime;
     this.containers = containers;
     containers.volumes().onChange(this::wake);
     count();
@@ -52,16 +60,16 @@ final class VolumeWatcher implements AutoCloseable {
 
   /// @param changed is called after the list has changed
   void start(Agent agent, Runnable changed) {
-    containers
-        .volumes()
-        .setReplicas(id -> {
-          // The predecessor's volume must have its name before this task asks for it.
-          var task = agent.task(id);
-          var replica = task == null ? "" : task.assignment().getReplica();
-          handOn(agent, replica::equals);
-          return replica;
+    var replicas = new ReplicaVolumes(containers, agent);
+    containers.volumes().setReplicas(replicas::findReplica);
+    agent
+        .hooks()
+        .examineVolumesWith(id -> {
+          var written = replicas.examine(id);
+          wake();
+          return written;
         });
-    Thread.ofVirtual().name("volume-watcher").start(() -> watch(agent, changed));
+    Thread.ofVirtual().name("volume-watcher").start(() -> watch(replicas, changed));
   }
 
   void wake() {
@@ -76,19 +84,25 @@ final class VolumeWatcher implements AutoCloseable {
     if (shares.getSerializedSize() > 0) {
       description.setShares(shares);
     }
+    description.addAllOutdatedVolumes(outdated);
     if (room >= 0) {
       description.setVolumeRoom(room);
     }
   }
 
-  private void watch(Agent agent, Runnable changed) {
+  private void watch(ReplicaVolumes replicas, Runnable changed) {
     var pause = PAUSE.first();
     try {
       while (!closed) {
         changes.drainPermits();
-        handOn(agent, _ -> true);
+        var began = nanoTime.getAsLong();
+        replicas.reconcile();
         if (count()) {
           changed.run();
+        }
+        if (hasUnwrittenVolume()) {
+          var cost = Duration.ofNanos(nanoTime.getAsLong() - began).multipliedBy(PAUSE_PER_COST);
+          pause = Collections.min(List.of(pause, Collections.max(List.of(FIRST_WRITE_POLL, cost))));
         }
         // Many tasks that start together cost one count.
         Wait.sleep(PAUSE.first());
@@ -102,17 +116,28 @@ final class VolumeWatcher implements AutoCloseable {
     }
   }
 
+  private boolean hasUnwrittenVolume() {
+    var present = names;
+    return present != null
+        && present.getWithoutDataList().stream().anyMatch(AnonymousVolumes::isName);
+  }
+
   /// @return whether the list has changed
   private boolean count() {
     try {
       var sharesBefore = shares;
       shares = NetworkFileSystems.of(containers.volumes());
+      var outdatedBefore = outdated;
+      outdated = VolumeInventory.outdated(containers.volumes());
       var before = names;
       var after = VolumeInventory.of(containers.volumes());
       names = after;
       secondDisks = containers.volumes().roots().linked();
       var hasOtherRoom = measureRoom();
-      return hasOtherRoom || !after.equals(before) || !shares.equals(sharesBefore);
+      return hasOtherRoom
+          || !outdated.equals(outdatedBefore)
+          || !after.equals(before)
+          || !shares.equals(sharesBefore);
     } catch (IOException | UncheckedIOException e) {
       LOG.debug("the volumes can't be listed", e);
       return false;
@@ -139,34 +164,6 @@ final class VolumeWatcher implements AutoCloseable {
     }
     room = now;
     return true;
-  }
-
-  /// Each task in a replica's history may have a volume, and the newest one that has run counts.
-  private synchronized void handOn(Agent agent, Predicate<String> replicas) {
-    agent.tasks().values().stream()
-        .filter(task -> !task.assignment().getReplica().isEmpty())
-        .filter(task -> replicas.test(task.assignment().getReplica()))
-        .sorted(
-            Comparator.comparing(
-                    (WorkerTask task) -> task.assignment().getTask().getCreatedAt(), Times::compare)
-                .reversed())
-        .forEach(this::handOn);
-  }
-
-  private void handOn(WorkerTask task) {
-    var container = containers.access().find(task.id()).map(run -> run.spec().container());
-    if (container.isEmpty()) {
-      return;
-    }
-    for (var mount : container.get().spec().getMountsList()) {
-      try {
-        if (AnonymousVolumes.isAnonymous(mount)) {
-          containers.volumes().handOn(task.id(), mount.getTarget(), task.assignment().getReplica());
-        }
-      } catch (IOException e) {
-        LOG.warn("task {} can't hand on {}: {}", task.id(), mount.getTarget(), e.toString());
-      }
-    }
   }
 
   @Override

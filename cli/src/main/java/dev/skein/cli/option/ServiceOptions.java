@@ -67,6 +67,10 @@ public final class ServiceOptions {
               .flag(
                   "volume-roaming",
                   "Let replicas start on any node, with empty volumes if their data is elsewhere"),
+          row(SERVICE, "VolumeDiscard", SWITCH, "x-skein.volume_discard", "Volume Discard")
+              .flag(
+                  "volume-discard",
+                  "Discard anonymous volumes and unnamed VM disks with each task"),
           row(SERVICE, "VolumeTogether", SWITCH, "x-skein.volume_together", "Volume Together")
               .flag(
                   "volume-together",

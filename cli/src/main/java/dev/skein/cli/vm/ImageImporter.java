@@ -322,8 +322,7 @@ public record ImageImporter(
                     hardware.getSecureBoot() ? " --secure-boot" : "",
                     hardware.getTpm() ? " --tpm" : "",
                     HumanUnits.count(disks.size(), "disk")),
-            "Give these flags of \"service create\" to change that. Without --keep-disk, each start"
-                + " begins with the imported disks.",
+            "Give these flags of \"service create\" to change that.",
             "Run it with: skein service create --name %1$s --vm --keep-disk %1$s --restart-condition on-failure %2$s"
                 .formatted(service(), name.familiar())));
   }

@@ -162,7 +162,9 @@ record ServiceViews(ViewContext context) {
             .addAllEvents(timeline.of(context, "service.id", service.getId()));
     if (Vms.isVm(spec.getTaskTemplate())) {
       view.addAllHardware(
-          SettingsText.ofVm(context.scope.redacted(service).getSpec().getTaskTemplate()));
+          SettingsText.ofVm(
+              context.scope.redacted(service).getSpec().getTaskTemplate(),
+              Vms.keepsDisks(service)));
     }
     for (var route : spec.getRoutesList()) {
       if (context.scope.seesValues() && !route.getFromLabel()) {

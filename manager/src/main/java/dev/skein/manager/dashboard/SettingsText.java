@@ -108,7 +108,7 @@ final class SettingsText {
   }
 
   /// Returns a VM's settings, including the defaults, which a service's settings leave out.
-  static List<Fact> ofVm(TaskSpec task) {
+  static List<Fact> ofVm(TaskSpec task, boolean keepsDisk) {
     var hardware = Vms.filled(task.getVm(), Map.of());
     var sheet = new SettingsText();
     sheet.add("Size", VmText.size(hardware));
@@ -119,7 +119,7 @@ final class SettingsText {
     sheet.add("CPU model", hardware.getCpuModel());
     sheet.add("Network card", Vms.name(hardware.getNetworkCard()));
     sheet.add("Disk bus", Vms.name(hardware.getDiskBus()));
-    sheet.add("Disks", VmText.disks(task));
+    sheet.add("Disks", VmText.disks(task, keepsDisk));
     return sheet.facts;
   }
 

@@ -43,14 +43,17 @@ final class VmText {
     return accelerator == Accelerator.ACCELERATOR_KVM ? "KVM" : "Emulated";
   }
 
-  static Stream<String> disks(TaskSpec task) {
+  static Stream<String> disks(TaskSpec task, boolean keepsByDefault) {
     var mounts = task.getContainerSpec().getMountsList();
     var image =
         mounts.stream()
             .filter(mount -> mount.getTarget().equals(Vms.KEPT_TARGET))
             .map(mount -> "The image, with its changes kept in volume " + mount.getSource())
             .findAny()
-            .orElse("The image, whose changes end with the task");
+            .orElse(
+                keepsByDefault
+                    ? "The image, with its changes kept in an anonymous volume"
+                    : "The image, whose changes end with the task");
     var further = mounts.stream().filter(mount -> mount.getTarget().startsWith(Vms.DISK_TARGET));
     var discs =
         Discs.of(task).stream().map(disc -> "CD-ROM: " + disc.getSource().replaceFirst("@.*", ""));

@@ -19,7 +19,7 @@ class DrainDryRunTest {
   @Test
   void thePreviewSaysWhichMachinesMigrate() {
     var lab = new VmWorld();
-    var tied = VmWorld.machine("tied");
+    var tied = VmWorld.machine("tied").setVolumeDiscard(true);
     tied.getTaskTemplateBuilder().getVmBuilder().addArguments("-no-hpet");
     lab.start(tied);
     lab.start(VmWorld.machine("erp", "disk"));

@@ -19,7 +19,7 @@ final class VmTextTest {
           mounts {source: 'root' target: '/'}
         }
         """;
-    assertThat(SettingsText.ofVm(TextFormat.parse(task, TaskSpec.class)))
+    assertThat(SettingsText.ofVm(TextFormat.parse(task, TaskSpec.class), true))
         .extracting(fact -> fact.getName() + "=" + String.join("; ", fact.getValuesList()))
         .containsExactly(
             "Size=2 CPUs, 512 MiB",

@@ -81,7 +81,12 @@ public final class AnonymousVolumes {
 
   /// Whether this is the name of one of the replica's volumes.
   public static boolean isOf(String name, String service, int slot) {
-    return name.startsWith(service + "." + slot + INFIX) && isName(name);
+    return isOfReplica(name, service + "." + slot);
+  }
+
+  /// Like [#isOf(String, String, int)], for a replica such as `shop_db.1`.
+  public static boolean isOfReplica(String name, String replica) {
+    return name.startsWith(replica + INFIX) && isName(name);
   }
 
   /// The name with a placeholder for the slot, as a volume claim has it.

@@ -332,11 +332,30 @@ public final class Agent implements AutoCloseable {
 
   // ---- Events
 
-  /// A failed start waits for a check of the disk, so that the leader does not blame the task.
+  /// A failed start waits for a check of the disk, so that the leader does not blame the task. An
+  /// exit waits for a look at the task's anonymous volumes, so that the leader places the successor
+  /// with its data.
   private void happened(String taskId, TaskEvent event) {
     if (event instanceof TaskEvent.PrepareFailed || event instanceof TaskEvent.StartFailed) {
       Thread.ofVirtual().name("failed-start").start(() -> postFailure(taskId, event));
+    } else if (event instanceof TaskEvent.Exited exit && isOfReplica(taskId)) {
+      Thread.ofVirtual().name("ended-task").start(() -> postExit(taskId, exit));
     } else {
+      post(new AgentEvent.OfTask(taskId, event));
+    }
+  }
+
+  private boolean isOfReplica(String taskId) {
+    var task = tasks.get(taskId);
+    return task != null
+        && !(task.assignment().getReplica() + task.assignment().getDiscardingReplica()).isEmpty();
+  }
+
+  private void postExit(String taskId, TaskEvent.Exited exit) {
+    var event = exit;
+    try {
+      event = exit.withWrittenVolumes(hooks.writtenVolumes.apply(taskId));
+    } finally {
       post(new AgentEvent.OfTask(taskId, event));
     }
   }

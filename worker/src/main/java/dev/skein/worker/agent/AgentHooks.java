@@ -14,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /// Where a worker's other parts hear from the agent. The agent's thread calls the hooks, so they
@@ -29,6 +30,7 @@ public final class AgentHooks {
   Consumer<WorkerTask> removal = _ -> {};
   Consumer<LogSettings> logSettings = _ -> {};
   BooleanSupplier diskFails = () -> false;
+  Function<String, List<String>> writtenVolumes = _ -> List.of();
   Runnable alone = () -> {};
 
   /// Sets what happens when no leader has answered since the daemon's start.
@@ -39,6 +41,12 @@ public final class AgentHooks {
   /// Sets the check of the disk that follows a failed start; it is used on threads that may block.
   public void checkDiskWith(BooleanSupplier fails) {
     diskFails = fails;
+  }
+
+  /// Sets the function that names the anonymous volumes with data of a task that has just ended; it
+  /// is used on threads that may block.
+  public void examineVolumesWith(Function<String, List<String>> written) {
+    writtenVolumes = written;
   }
 
   /// Sets the store that keeps the logs of removed tasks; it is used on threads that may block.

@@ -7,7 +7,9 @@ import dev.skein.worker.runtime.container.VmImages;
 import dev.skein.worker.volume.store.DiscardedDisks;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.Map;
 
 /// Sets the disks of VMs without a kept disk aside when they end. Thread-safe; calls block.
@@ -44,6 +46,13 @@ record EphemeralDisks(DiscardedDisks disks, VmImages images) {
         .anyMatch(disk ->
             layers.resolve(disk.file()).toFile().length()
                 > DiskHeader.emptyLayer(disk.bytes()).length);
+  }
+
+  /// Records the instance of a disk that has changed its volume, unless it has one already.
+  static void keepInstance(Path data, String instance) throws IOException {
+    if (Files.notExists(data.resolve(INSTANCE), LinkOption.NOFOLLOW_LINKS)) {
+      Files.writeString(data.resolve(INSTANCE), instance, StandardOpenOption.CREATE_NEW);
+    }
   }
 
   /// The instance of an adopted disk, or "".

@@ -71,6 +71,10 @@ public final class FetchedVm implements Fetched {
       throws IOException, RuntimeRejection {
     if (!root.volume().isEmpty() && store.disks().isEmpty(root.volume())) {
       lifecycle.retirePredecessors(metadata);
+      var previous = store.disks().adoptDefault(metadata, root.volume(), image.snapshot());
+      if (!previous.isEmpty()) {
+        EphemeralDisks.keepInstance(root.directory(), CloudInitDisk.instanceOf(previous));
+      }
       store.disks().adopt(metadata, root.volume(), image.snapshot());
     }
   }

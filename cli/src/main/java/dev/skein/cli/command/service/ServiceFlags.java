@@ -21,7 +21,8 @@ public final class ServiceFlags {
   private static final String SHARED_ORDER =
       """
       generic-resource placement-strategy mount host dns dns-search dns-option group ulimit device
-      sysctl volume-roaming volume-together init system tty interactive read-only privileged pid shm-size cap-add
+      sysctl volume-roaming volume-discard volume-together init system tty interactive read-only
+      privileged pid shm-size cap-add
       cap-drop security-opt oom-score-adj log-driver log-opt isolation credential-spec cpus memory
       firmware disk-bus network-card card-names machine-type cpu-model user-data keep-disk qemu-arg
       keep-disk-rm ssh-key disk pci-device backup-repository backup-schedule backup-timezone backup-consistency
@@ -68,7 +69,7 @@ public final class ServiceFlags {
             "publish route route-set network alias endpoint-mode host hostname dns*"),
         new FlagGroup(
             "Storage and backup options",
-            "mount volume-roaming volume-together keep-disk backup-*"),
+            "mount volume-roaming volume-discard volume-together keep-disk backup-*"),
         new FlagGroup("Standby and failover options", "standby*"),
         new FlagGroup(
             "Placement options",

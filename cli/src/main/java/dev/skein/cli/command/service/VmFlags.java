@@ -30,7 +30,7 @@ final class VmFlags {
       Flag.of(
           "keep-disk",
           "volume",
-          "Persist the disk of a VM or system container in a volume: VOLUME[,size=SIZE]",
+          "Name the volume for the disk of a VM or system container: VOLUME[,size=SIZE]",
           VmValues::keptDisk);
 
   private static final Flag DISK =

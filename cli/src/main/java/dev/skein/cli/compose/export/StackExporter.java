@@ -52,7 +52,8 @@ public final class StackExporter {
           """
           runtime vm system keep_disk health_http health_tcp ports aliases autoscale backup budget
           canary placement_strategy progress_deadline restart_backoff rollback_progress_deadline
-          schedule secret_env standby volume_roaming volume_together workload workload_group
+          schedule secret_env standby volume_discard volume_roaming volume_together workload
+          workload_group
           * routes
           """);
 

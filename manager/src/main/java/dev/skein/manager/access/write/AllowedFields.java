@@ -76,7 +76,7 @@ final class AllowedFields {
           ServiceMode replicated global replicated_job global_job
           ServiceSpec name labels task_template mode update_config rollback_config endpoint_spec
           ServiceSpec max_unavailable volume_roaming autoscale schedule aliases shipped_from routes
-          ServiceSpec volume_backup standby volume_together workload workload_group
+          ServiceSpec volume_backup standby volume_discard volume_together workload workload_group
           SpreadPreference spread_descriptor
           StandbyConfig every failover failover_after max_age freeze_limit
           TaskSpec container_spec resources restart_policy placement log_driver force_update networks

@@ -6,6 +6,7 @@ import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
@@ -108,7 +109,11 @@ final class NodeChooser {
   private boolean isPinned() {
     if (isPinned == null) {
       var service = state.service(group.serviceId());
-      isPinned = service != null && Replicas.traits(state, service).isPinned();
+      // A bind mount or a default disk pins its replica only from its start.
+      isPinned =
+          service != null
+              && !service.getSpec().getVolumeRoaming()
+              && (Vms.keepsDisks(service) || Replicas.traits(state, service).hasDataOnNode());
     }
     return isPinned;
   }

@@ -20,6 +20,7 @@ import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.model.service.Defaults;
+import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.ExplainServiceResponse;
@@ -201,6 +202,7 @@ public final class ServiceExplanation {
         .limit(SLOTS_MAX)
         .forEach(guest -> answer.addSentences(guest.sentence()));
     addFormerData();
+    addOutdatedVolumes();
     addThoseOnUnhealthyNodes();
     if (!ServicePorts.isAllocated(service)) {
       answer.addSentences("It waits for its published ports to be allocated.");
@@ -289,6 +291,22 @@ public final class ServiceExplanation {
     }
   }
 
+  private void addOutdatedVolumes() {
+    var name = service.getSpec().getName();
+    state.nodesWithAnonymousVolumesOf(name).stream()
+        .filter(node ->
+            state.tasksOfServiceOnNode(service.getId(), node.getId()).stream()
+                .anyMatch(TaskStates::isLive))
+        .flatMap(node -> node.getDescription().getOutdatedVolumesList().stream())
+        .filter(volume -> AnonymousVolumes.isOf(volume, name))
+        .filter(volume -> VolumeLocator.mounts(service, volume))
+        .limit(SLOTS_MAX)
+        .forEach(volume ->
+            answer.addSentences(
+                "The volume %s was written to, and hides files that have changed in the image. Update them with 'skein cp', or give every task the image's files with 'skein service update --volume-discard --accept-losses data --force %s'."
+                    .formatted(volume, name)));
+  }
+
   /// Says where a replica has left an anonymous volume with data, for example while it roamed.
   private void addFormerData() {
     if (!withRefusals || !VolumeLocator.handsOn(state, service)) {
@@ -296,7 +314,7 @@ public final class ServiceExplanation {
     }
     var name = service.getSpec().getName();
     var sentences = new ArrayList<String>();
-    for (var node : state.nodes().values()) {
+    for (var node : state.nodesWithAnonymousVolumesOf(name)) {
       for (var volume : node.getDescription().getVolumes().getWithDataList()) {
         if (!volume.startsWith(name + ".")) {
           continue;

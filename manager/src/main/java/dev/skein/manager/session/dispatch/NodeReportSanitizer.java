@@ -107,6 +107,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     if (told.hasShares()) {
       taken.setShares(VolumeReportSanitizer.shares(told.getShares()));
     }
+    taken.addAllOutdatedVolumes(VolumeReportSanitizer.anonymous(told.getOutdatedVolumesList()));
     taken.addAllKeptDisks(VmReportSanitizer.disks(intake, told.getKeptDisksList()));
     if (told.hasProxyOutage()) {
       var outage = told.getProxyOutage();
@@ -404,6 +405,7 @@ record NodeReportSanitizer(ReportSanitizer intake) {
     if (told.hasGuest()) {
       taken.setGuest(VmReportSanitizer.guest(intake, told.getGuest()));
     }
+    taken.addAllWrittenVolumes(VolumeReportSanitizer.anonymous(told.getWrittenVolumesList()));
     if (told.hasNextImages()) {
       taken.setNextImages(fetchResult(told.getNextImages()));
     }

@@ -3,8 +3,10 @@ package dev.skein.manager.session.dispatch;
 import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.feed.ReportSanitizer;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.Task;
@@ -96,10 +98,18 @@ final class ReportHandler {
       }
       var status = new NodeReportSanitizer(intake).status(update);
       if (status != null) {
-        queueStatus(task, status, now);
+        queueStatus(task, withStorableFields(status), now);
       }
     }
     warnOfRemarks(from.nodeId, intake);
+  }
+
+  /// Older managers would stop at a field that they don't know.
+  private TaskStatus withStorableFields(TaskStatus status) {
+    return status.getWrittenVolumesCount() > 0
+            && FeatureLevels.level(state.cluster()) < Feature.FEATURE_SAFE_DEFAULTS_VALUE
+        ? status.toBuilder().clearWrittenVolumes().build()
+        : status;
   }
 
   private void queueStatus(Task task, TaskStatus status, Instant now) {

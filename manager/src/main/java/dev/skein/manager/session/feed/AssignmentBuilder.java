@@ -66,7 +66,7 @@ public final class AssignmentBuilder {
     }
     assigned
         .setServiceName(service.getSpec().getName())
-        .setFreshDisk(KeptDisks.isExchanged(service))
+        .setFreshDisk(KeptDisks.adoptsNothing(service))
         .setAdvertisedOnly(OldDefaults.isFromFirstRelease(state.cluster(), service));
     if (SpecRevisions.isCurrent(service, task)) {
       assigned.setSpec(expanded(state, service, task, service.getSpec().getTaskTemplate()));

@@ -90,6 +90,7 @@ public final class DiskWarnings {
     var cluster = state.cluster();
     return (!revisions.isUpToDate(task, node) && !isAdopted(state, service, task))
         || (revisions.evicts(task, node)
+            && !isAdopted(state, service, task)
             && !(node.hasDrainStartedAt() && MigrationRules.whyNot(state, task) == null))
         || (cluster != null
             && Rearrangements.isMoving(cluster)
@@ -117,6 +118,7 @@ public final class DiskWarnings {
     var node = state.node(task.getNodeId());
     var image = service.getSpec().getTaskTemplate().getContainerSpec().getImage();
     return !KeptDisks.volume(service).isEmpty()
+        && (!KeptDisks.keepsByDefault(service) || KeptDisks.canKeepByDefault(state))
         && !KeptDisks.isExchanged(service)
         && !service.getSpec().getVolumeRoaming()
         && node != null

@@ -64,6 +64,7 @@ public final class VmImageRules {
       warnings.add("cloud-init ignores the user data: begin it with #cloud-config or #!");
     }
     checkKept(before, spec);
+    DefaultDiskRules.check(state, before, spec);
     if (image(before).equals(image(spec))) {
       return;
     }

@@ -101,6 +101,13 @@ public final class KeptDisks {
         && !TaskStates.isTerminal(task.getStatus().getState());
   }
 
+  /// Whether an empty volume for the service's disk begins with the image. A new service that names
+  /// its volume must not take over the default disk of an earlier service.
+  public static boolean adoptsNothing(Service service) {
+    var named = Vms.keptVolume(service.getSpec().getTaskTemplate().getContainerSpec());
+    return isExchanged(service) || (!service.hasPreviousSpec() && !named.isEmpty());
+  }
+
   /// Whether the service's last change has exchanged one kept disk for another.
   public static boolean isExchanged(Service service) {
     var former = Vms.keptVolume(service.getPreviousSpec().getTaskTemplate().getContainerSpec());

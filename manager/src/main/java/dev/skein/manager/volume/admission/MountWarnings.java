@@ -56,8 +56,7 @@ public final class MountWarnings {
     return warnings;
   }
 
-  /// Names the replicas that a drain stops because of a path, and those that it separates from an
-  /// anonymous volume without known data.
+  /// Names the replicas that a drain stops because of a path.
   public static List<String> ofDrain(ClusterState state, Node node) {
     var warnings = new ArrayList<String>();
     for (var task : state.tasksOfNode(node.getId())) {
@@ -81,14 +80,8 @@ public final class MountWarnings {
                         ? ", with --workload singleton unless the path can have two writers"
                         : ""));
       }
-      node.getDescription().getVolumes().getWithoutDataList().stream()
-          .filter(volume -> AnonymousVolumes.isOf(volume, name, task.getSlot()))
-          .forEach(volume ->
-              warnings.add(
-                  "the anonymous volume %s has no known data, and stays on node %s"
-                      .formatted(volume, NodeNames.of(node))));
     }
-    return VolumeWarnings.limited(warnings, "%d more paths and volumes stay on the node");
+    return VolumeWarnings.limited(warnings, "%d more paths stay on the node");
   }
 
   /// Names the mounts whose contents end with the tasks of these nodes.

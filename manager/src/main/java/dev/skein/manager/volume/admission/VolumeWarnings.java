@@ -10,6 +10,7 @@ import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
@@ -64,7 +65,10 @@ public final class VolumeWarnings {
       }
       for (var entry : new TreeMap<>(had).entrySet()) {
         var slot = entry.getKey();
-        if (VolumeLocator.mayRun(after, service, slot)) {
+        var source = entry.getValue().claim().getVolume();
+        // The review asks for consent before a replica gives up an anonymous volume.
+        var isGivenUp = AnonymousVolumes.isName(source) && !VolumeLocator.mounts(service, source);
+        if (VolumeLocator.mayRun(after, service, slot) && !isGivenUp) {
           var warning = warning(service, slot, entry.getValue(), has.get(slot), before, after);
           if (warning != null) {
             warnings.add(warning);
@@ -155,6 +159,7 @@ public final class VolumeWarnings {
       for (var claim : node.getVolumeClaimsList()) {
         if (claim.getService().equals(name)
             && slots.contains(claim.getSlots(0))
+            && !AnonymousVolumes.isName(claim.getVolume())
             && VolumeLocator.mounts(old, claim.getVolume())
             && !VolumeLocator.mounts(next, claim.getVolume())) {
           warnings.add(

@@ -43,6 +43,9 @@ record VmExportLocator(ClusterState state, Principal principal, VolumeQueries qu
         live != null
             ? SpecRevisions.template(service, live.getSpecVersion())
             : service.getSpec().getTaskTemplate();
+    if (live != null ? live.getKeepsDisk() : KeptDisks.keepsByDefault(service)) {
+      spec = KeptDisks.withDefaultDisk(service, spec);
+    }
     var root = Vms.keptVolume(spec.getContainerSpec());
     if (!Vms.isVm(spec)) {
       throw precondition("%s is no virtual machine: copy its files with \"skein cp\"", ref);

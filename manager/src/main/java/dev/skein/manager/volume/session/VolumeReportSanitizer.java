@@ -4,6 +4,7 @@ import com.google.protobuf.Duration;
 import dev.skein.common.time.Times;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.NodeShares;
@@ -12,6 +13,7 @@ import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.proto.v1.VolumeReport;
 import dev.skein.proto.v1.VolumeSnapshot;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
@@ -22,6 +24,8 @@ public final class VolumeReportSanitizer {
   /// Room for the names of a node's volumes in its description.
   public static final int NAMES_CHARS = 16 << 10;
 
+  private static final int ANONYMOUS_NAMES_CHARS = 2 << 10;
+
   private VolumeReportSanitizer() {}
 
   /// The volumes with data get the room first.
@@ -30,6 +34,14 @@ public final class VolumeReportSanitizer {
     var room = take(told.getWithDataList(), NAMES_CHARS, taken::addWithData);
     room = take(told.getWithoutDataList(), room, taken::addWithoutData);
     return taken.setIncomplete(room < 0 || told.getIncomplete()).build();
+  }
+
+  /// Keeps a few names of anonymous volumes.
+  public static List<String> anonymous(List<String> told) {
+    var taken = new ArrayList<String>();
+    var names = told.stream().filter(AnonymousVolumes::isName).toList();
+    var _ = take(names, ANONYMOUS_NAMES_CHARS, taken::add);
+    return taken;
   }
 
   /// A part of the report could pass a local disk off as a share, so one that is too large counts

@@ -4,15 +4,18 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
+import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeVolumeNames;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.state.ChangeSets;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -103,5 +106,35 @@ class AnonymousDataTest {
     world.drain("z").workExcept(task -> task.getId().equals(first.getId()));
     assertThat(world.slot("db", 1).getNodeId()).isEmpty();
     assertThat(world.work().slot("db", 1).getNodeId()).isEqualTo("a");
+  }
+
+  @Test
+  void aFirstWriteDuringTheStopKeepsTheSuccessorFromOtherNodes() {
+    var first = start(db());
+    world.drain("z").workExcept(task -> task.getId().equals(first.getId()));
+    var ended = first.getStatus().toBuilder().setState(TaskState.TASK_STATE_SHUTDOWN);
+    world.change(ChangeSets.status(first, ended.addWrittenVolumes(VOLUME).build()));
+    assertThat(world.passWorking(ofSeconds(60)).slot("db", 1).getNodeId()).isEmpty();
+
+    world.availability("z", NodeAvailability.NODE_AVAILABILITY_ACTIVE).work();
+    assertThat(world.running("db")).extracting(Task::getNodeId).containsExactly("z");
+  }
+
+  @Test
+  void aServiceThatDiscardsItsVolumesIsNotPinned() {
+    start(db());
+    lists("z", List.of(VOLUME), List.of());
+    world.update("db", spec -> spec.setVolumeDiscard(true)).work();
+    assertThat(nodeAfterLossOfZ()).isEqualTo("a");
+  }
+
+  @Test
+  void aVolumeThatHidesTheImagesFilesIsExplained() {
+    start(db());
+    world.node(
+        "z", it -> it.setDescription(it.getDescription().toBuilder().addOutdatedVolumes(VOLUME)));
+    var explanation = ServiceExplanation.of(world.state(), world.service("db"), world.now());
+    assertThat(explanation.getSentencesList())
+        .anySatisfy(it -> assertThat(it).contains(VOLUME, "hides", "--volume-discard"));
   }
 }

@@ -68,11 +68,22 @@ public sealed interface TaskEvent {
   ///
   /// @param reason details beyond the exit code, for the user; "" when there are none
   /// @param oomKilled whether the kernel killed one of its processes for lack of memory
-  record Exited(int code, String reason, boolean oomKilled) implements TaskEvent {
+  /// @param writtenVolumes its replica's anonymous volumes that have data
+  record Exited(int code, String reason, boolean oomKilled, List<String> writtenVolumes)
+      implements TaskEvent {
+
+    /// An end whose volumes have not been examined.
+    public Exited(int code, String reason, boolean oomKilled) {
+      this(code, reason, oomKilled, List.of());
+    }
 
     /// The end of a task that had enough memory.
     public Exited(int code, String reason) {
       this(code, reason, false);
+    }
+
+    public Exited withWrittenVolumes(List<String> names) {
+      return new Exited(code, reason, oomKilled, names);
     }
 
     public static Exited of(TaskExit exit) {

@@ -251,8 +251,8 @@ public final class TaskStateMachine {
         task.assignment().toBuilder()
             .setTask(newer.getTask())
             .setInterrupted(newer.getInterrupted());
-    if (!newer.getReplica().isEmpty()) {
-      merged.setReplica(newer.getReplica());
+    if (!newer.getReplica().isEmpty() || !newer.getDiscardingReplica().isEmpty()) {
+      merged.setReplica(newer.getReplica()).setDiscardingReplica(newer.getDiscardingReplica());
     }
     if (newer.hasStack()) {
       merged.setStack(newer.getStack()).setWorkloadValue(newer.getWorkloadValue());
@@ -365,7 +365,7 @@ public final class TaskStateMachine {
 
   private static WorkerTask moveToTerminalState(
       WorkerTask task, TaskEvent.Exited exit, Instant now) {
-    var status = task.status().toBuilder().clearGuest();
+    var status = task.status().toBuilder().clearGuest().addAllWrittenVolumes(exit.writtenVolumes());
     status.getContainerStatusBuilder().setExitCode(exit.code());
     var withCode = task.withStatus(status.build());
     var memory = exit.oomKilled() ? ReleasedSentences.MEMORY_KILL : "";

@@ -81,6 +81,7 @@ record SystemContainerRoots(
     }
     if (volumes.disks().isEmpty(volume)) {
       setAsidePredecessors(spec);
+      var _ = volumes.disks().adoptDefault(spec.metadata(), volume, image.snapshot());
       volumes.disks().adopt(spec.metadata(), volume, image.snapshot());
     }
     var data = upperDirectory(volume, staged);

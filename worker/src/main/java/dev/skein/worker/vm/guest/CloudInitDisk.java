@@ -86,11 +86,16 @@ public record CloudInitDisk(
     return Iso9660.of("cidata", content);
   }
 
+  /// Returns the instance by which cloud-init knows a guest that was first started in this volume.
+  public static String instanceOf(String volume) {
+    return "disk-" + Sha256.hex(volume.getBytes(UTF_8)).substring(0, 24);
+  }
+
   private Map<String, Object> metadata(String adopted) {
     var instance =
         spec.getMountsList().stream()
             .filter(mount -> mount.getTarget().equals(Vms.KEPT_TARGET))
-            .map(mount -> "disk-" + Sha256.hex(mount.getSource().getBytes(UTF_8)).substring(0, 24))
+            .map(mount -> instanceOf(mount.getSource()))
             .findFirst()
             .orElse(taskId);
     var hostname = spec.getHostname().isEmpty() ? identity.getHostname() : spec.getHostname();

@@ -5,6 +5,7 @@ import dev.skein.common.time.Times;
 import dev.skein.host.file.DiskCaches;
 import dev.skein.host.process.Programs;
 import dev.skein.model.vm.Vms;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.KeptDisk;
@@ -173,6 +174,38 @@ public final class DiscardedDisks {
         fill(volume, disks.getLast());
       }
     }
+  }
+
+  /// Moves the default disk of a task's replica into the task's empty volume, if it lies on the
+  /// same files of an image. No task of the replica may run.
+  ///
+  /// @return the volume that had the disk, or ""
+  public synchronized String adoptDefault(ByteString metadata, String volume, String files)
+      throws IOException {
+    var task = AssignedTask.parseFrom(metadata);
+    var name =
+        AnonymousVolumes.name(
+            task.getServiceName() + "." + task.getTask().getSlot(), Vms.KEPT_TARGET);
+    if (task.getFreshDisk()
+        || name.equals(volume)
+        || !store.exists(name)
+        || !store.roots().of(volume).equals(store.roots().of(name))) {
+      return "";
+    }
+    var data = store.root().resolve(name).resolve(DATA);
+    var base = BaseImageRecord.of(data);
+    if (base == null || !base.files().equals(files)) {
+      return "";
+    }
+    store.exclusively(
+        name,
+        () -> {
+          store.guard().requireOpen(name, "");
+          disk.rename(data, store.root().resolve(volume).resolve(DATA));
+          return name;
+        });
+    store.setAside(name, _ -> false, Duration.ZERO);
+    return name;
   }
 
   public boolean isEmpty(String volume) throws IOException {

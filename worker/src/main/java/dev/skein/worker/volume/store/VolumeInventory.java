@@ -120,7 +120,7 @@ public final class VolumeInventory {
   /// The targets of the anonymous volumes with data that a task hands on, by the volumes' names.
   public static Map<String, String> handedOn(VolumeStore store, String taskId) throws IOException {
     var targets = new TreeMap<String, String>();
-    for (var name : store.names()) {
+    for (var name : store.heldBy(taskId)) {
       if (AnonymousVolumes.isName(name) && store.users(name).contains(taskId)) {
         var volume = store.get(name);
         if (hasData(volume)) {

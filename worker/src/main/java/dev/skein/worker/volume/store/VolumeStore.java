@@ -552,6 +552,11 @@ public final class VolumeStore {
         .toList();
   }
 
+  /// The volumes that a task has acquired. Only the first call reads the disk.
+  List<String> heldBy(String taskId) throws IOException {
+    return List.copyOf(held().getOrDefault(taskId, Set.of()));
+  }
+
   static List<String> entries(Path directory) throws IOException {
     try (var entries = Files.list(directory)) {
       return entries.map(entry -> entry.getFileName().toString()).sorted().toList();
@@ -581,14 +586,19 @@ public final class VolumeStore {
 
   /// Makes an old copy of a volume, which stays for a day, unless tasks or a job use the volume.
   public void setAsideUnlessUsed(String name) throws IOException {
+    setAside(name, _ -> true, Duration.ofDays(1));
+  }
+
+  /// Makes an old copy of a volume, unless a job or one of the active tasks uses it.
+  public void setAside(String name, Predicate<String> isActive, Duration keep) throws IOException {
     exclusively(
         name,
         () -> {
           var data = existing(name).resolve("_data");
-          if (guard.keeper(name).isEmpty() && users(name).isEmpty()) {
+          if (guard.keeper(name).isEmpty() && users(name).stream().noneMatch(isActive)) {
             // After a crash, only the description may be left.
-            if (Files.exists(data)) {
-              new DurableChanges().rename(data, keepFiles(name, Duration.ofDays(1)));
+            if (Files.exists(data) && !isUnwritten(name)) {
+              new DurableChanges().rename(data, keepFiles(name, keep));
             }
             delete(root.resolve(name));
             disksChanged();

@@ -3,7 +3,9 @@ package dev.skein.worker.volume.store;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.AssignedTask;
+import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.RetiredVolume;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -68,5 +70,22 @@ class DiscardedDisksTest {
         .hasMessageContaining("exists already");
     assertThat(Path.of(store().get("erp").getMountpoint(), "disk")).hasContent("first");
     assertThat(spares().list(_ -> false)).containsExactly(copies.getLast());
+  }
+
+  @Test
+  void aNamedVolumeTakesOverTheDefaultDiskOfTheSameImage() throws IOException {
+    var store = store();
+    var disk = AnonymousVolumes.name("erp.1", "/");
+    var data = store.create(CreateVolumeRequest.newBuilder().setName(disk).build()).getMountpoint();
+    Files.writeString(Path.of(data, BaseImageRecord.FILE), "{'image': 'legacy:1', 'files': 'one'}");
+    var named = store.create(CreateVolumeRequest.newBuilder().setName("root").build());
+    var task = AssignedTask.newBuilder().setServiceName("erp");
+    task.getTaskBuilder().setServiceId("s1").setSlot(1);
+
+    assertThat(store.disks().adoptDefault(task.build().toByteString(), "root", "two")).isEmpty();
+    assertThat(store.disks().adoptDefault(task.build().toByteString(), "root", "one"))
+        .isEqualTo(disk);
+    assertThat(Path.of(named.getMountpoint(), BaseImageRecord.FILE)).exists();
+    assertThat(store.names()).containsExactly("root");
   }
 }

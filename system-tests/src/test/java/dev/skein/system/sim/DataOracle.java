@@ -365,13 +365,18 @@ final class DataOracle {
 
   /// Records that the user has given up the data that a replica has on its node. Data that another
   /// replica is using is not lost, so it still counts.
-  void abandon(String replica) {
-    dataSets
-        .entrySet()
-        .removeIf(entry ->
-            entry.getKey().storage != Storage.SHARE
-                && entry.getValue().replicas.contains(replica)
-                && !isInUse(entry.getValue()));
+  void abandon(ServiceSpec service, int slot) {
+    var sources =
+        service.getTaskTemplate().getContainerSpec().getMountsList().stream()
+            .map(mount -> mount.getSource().replace("{{.Task.Slot}}", Integer.toString(slot)))
+            .toList();
+    for (var id : List.copyOf(dataSets.keySet())) {
+      if (id.storage != Storage.SHARE
+          && (id.slot == 0 || id.slot == slot)
+          && (id.service.equals(service.getName()) || sources.contains(id.source))) {
+        dataSets.computeIfPresent(id, (_, data) -> isInUse(data) ? data : null);
+      }
+    }
   }
 
   private boolean isInUse(DataSet data) {

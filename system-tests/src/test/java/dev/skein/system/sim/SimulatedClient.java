@@ -12,12 +12,14 @@ import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.RestoreVolumeRequest;
 import dev.skein.proto.v1.RollbackStackRequest;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.SlotExplanation;
 import dev.skein.proto.v1.StackRequest;
 import dev.skein.proto.v1.StopStartRequest;
 import dev.skein.proto.v1.UpdateNodeRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.Workload;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
@@ -148,7 +150,7 @@ final class SimulatedClient {
       var dot = replica.lastIndexOf('.');
       var request = UpdateServiceRequest.newBuilder().setRef(replica.substring(0, dot));
       request.addAbandonSlots(Integer.parseInt(replica.substring(dot + 1)));
-      oracle.abandon(replica);
+      oracle.abandon(findService(request.getRef()).getSpec(), request.getAbandonSlots(0));
       api.call(api.control::updateService, request.build());
     }
   }
@@ -158,12 +160,17 @@ final class SimulatedClient {
     api.call(api.control::stopStart, request.setStart(line.words.contains("start")).build());
   }
 
-  private void updateService(CommandLine line) throws SimulatedApi.Refusal {
-    var name = line.operand();
+  private Service findService(String name) throws SimulatedApi.Refusal {
     var service = cluster.state().serviceByName(name);
     if (service == null) {
       throw new SimulatedApi.Refusal("service " + name + " not found");
     }
+    return service;
+  }
+
+  private void updateService(CommandLine line) throws SimulatedApi.Refusal {
+    var name = line.operand();
+    var service = findService(name);
     var request = UpdateServiceRequest.newBuilder().setRef(name).setSpec(service.getSpec());
     var spec = request.setKeepBeyondDocker(line.isDocker()).getSpecBuilder();
     var task = spec.getTaskTemplateBuilder();
@@ -180,6 +187,8 @@ final class SimulatedClient {
           task.getPlacementBuilder().clearConstraints().addAllConstraints(constraints);
         }
         case "--move-volumes" -> request.setMoveVolumes(true);
+        case "--workload" ->
+            spec.setWorkload(Workload.valueOf("WORKLOAD_" + flag.value.toUpperCase(Locale.ROOT)));
         default -> throw line.unknown();
       }
     }

@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// A node's tasks: passes events to their [state machine][TaskStateMachine], and derives from each
@@ -30,6 +31,7 @@ import org.jspecify.annotations.Nullable;
 final class TaskTable {
   private final TreeMap<String, WorkerTask> tasks = new TreeMap<>();
   private final SharedNamespaceStops joined = new SharedNamespaceStops(tasks);
+  private final DroppedWriters writers = new DroppedWriters();
   private final Set<String> timed = new HashSet<>();
   private final StatusReports reports;
   private final MeshView mesh;
@@ -111,20 +113,38 @@ final class TaskTable {
     mesh.drain(ids);
   }
 
-  /// Stops the tasks that share namespaces, in their order. Call it after each batch of events.
+  /// Stops the tasks that share namespaces, in their order, and continues those that wait for a
+  /// writer. Call it after each batch of events.
   void flush(Instant now) {
     for (var orphan = joined.orphan(); orphan != null; orphan = joined.orphan()) {
       stop(orphan, now);
     }
     joined.released().forEach(owner -> effects.add(new AgentEffect.Run(owner, TaskEffect.STOP)));
+    writers.held().forEach(id -> continueHeld(id, now));
+  }
+
+  private void continueHeld(String id, Instant now) {
+    var task = tasks.get(id);
+    var writer = task == null ? null : writers.findWriter(task);
+    if (task == null || task.isUnwanted()) {
+      writers.release(id);
+      on(id, new TaskEvent.Skipped(), now);
+    } else if (writer == null) {
+      writers.release(id);
+      effects.add(new AgentEffect.Run(task, TaskEffect.PREPARE));
+    } else {
+      var reason =
+          "waiting for task %s of %s to stop, because it still writes to the same data"
+              .formatted(writer.id(), writer.assignment().getServiceName());
+      if (!reason.equals(task.status().getMessage())) {
+        on(id, new TaskEvent.Preparing(reason), now);
+      }
+    }
   }
 
   void assign(Assignments assignments, Instant now) {
     var listed = new HashSet<String>();
-    for (var assigned : assignments.getUpdatedList()) {
-      listed.add(assigned.getTask().getId());
-      assign(assigned, now);
-    }
+    assignments.getUpdatedList().forEach(assigned -> listed.add(assigned.getTask().getId()));
     for (var id : assignments.getRemovedList()) {
       on(id, new TaskEvent.Unassigned(), now);
     }
@@ -135,6 +155,12 @@ final class TaskTable {
         }
       }
     }
+    // New tasks come last, because they may have to wait for those that have just been dropped.
+    var isNew =
+        assignments.getUpdatedList().stream()
+            .collect(Collectors.partitioningBy(each -> !tasks.containsKey(each.getTask().getId())));
+    isNew.getOrDefault(false, List.of()).forEach(assigned -> assign(assigned, now));
+    isNew.getOrDefault(true, List.of()).forEach(assigned -> assign(assigned, now));
   }
 
   private void assign(AssignedTask assigned, Instant now) {
@@ -200,8 +226,13 @@ final class TaskTable {
     var after = step.task();
     var id = after.id();
     joined.keep(after);
+    writers.keep(after);
     for (var effect : step.effects()) {
-      if (effect != TaskEffect.STOP || !joined.holdsStop(id)) {
+      var isHeld =
+          effect == TaskEffect.STOP
+              ? joined.holdsStop(id)
+              : effect == TaskEffect.PREPARE && writers.holdsPreparation(after);
+      if (!isHeld) {
         effects.add(new AgentEffect.Run(after, effect));
       }
     }

@@ -17,6 +17,7 @@ import dev.skein.proto.v1.GuestReport;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.MeshUpdate;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.Restarting;
@@ -36,6 +37,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 final class AgentCoreTest {
@@ -111,6 +113,43 @@ final class AgentCoreTest {
             .orElseThrow();
     manager(
         DispatcherMessage.newBuilder().setStatusAck(TaskStatusAck.newBuilder().setSequence(last)));
+  }
+
+  private static AssignedTask writer(String id, String path) {
+    var task = task(id).toBuilder().setServiceName("db");
+    var container = task.getSpecBuilder().getContainerSpecBuilder();
+    container.addMountsBuilder().setType(MountType.MOUNT_TYPE_BIND).setSource(path).setTarget("/d");
+    return task.build();
+  }
+
+  private List<String> prepared() {
+    return effects.stream()
+        .flatMap(effect ->
+            effect instanceof AgentEffect.Run(var task, var what) && what == TaskEffect.PREPARE
+                ? Stream.of(task.id())
+                : Stream.empty())
+        .toList();
+  }
+
+  @Test
+  void aNewTaskWaitsForAWriterThatTheManagersDroppedWhileTheNodeWasAway() {
+    accepted("s1");
+    var old = writer("old", "/srv/db").toBuilder().setReplica("db.1").build();
+    assignments(Assignments.Type.TYPE_COMPLETE, 0, old);
+    run("old");
+    on(new AgentEvent.Disconnected());
+    accepted("s2");
+    var heir = task("heir").toBuilder().setReplica("db.1").build();
+    var others = writer("other", "/srv/web");
+    assignments(Assignments.Type.TYPE_COMPLETE, 0, writer("new", "/srv/db/main"), heir, others);
+    assertThat(prepared()).containsExactly("old", "other");
+    assertThat(requireNonNull(core.tasks().get("new")).status().getMessage())
+        .isEqualTo("waiting for task old of db to stop, because it still writes to the same data");
+
+    assignments(Assignments.Type.TYPE_COMPLETE, 1, writer("new", "/srv/db/main"), others);
+    assertThat(stateOf("heir")).isEqualTo(TaskState.TASK_STATE_SHUTDOWN);
+    on(new AgentEvent.OfTask("old", new TaskEvent.Exited(0, "")));
+    assertThat(prepared()).containsExactly("old", "other", "new");
   }
 
   @Test

@@ -311,7 +311,7 @@ class WeakPointsTest {
             "restart-delay guest",
             "restart-delay radio");
     assertThat(point("one-replica share").getCondition()).contains("/mnt/nas can have two writers");
-    assertThat(point("pinned files").getCondition()).contains("Roaming", "singleton");
+    assertThat(point("pinned files").getAdvice()).contains("x-skein.volume_roaming");
     assertThat(point("pinned model").getNodesList()).containsExactly("m3");
     assertThat(point("pinned files").getNodesList()).containsExactly(task("files").getNodeId());
   }

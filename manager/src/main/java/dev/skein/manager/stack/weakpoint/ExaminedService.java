@@ -150,7 +150,9 @@ final class ExaminedService {
   /// The paths of its node that it binds, each with whether it may write to it. A roaming service
   /// says that its paths are shares, which every node has.
   Map<String, Boolean> paths() {
-    return spec.getVolumeRoaming() ? Map.of() : NodePaths.of(task);
+    Map<String, Boolean> paths = NodePaths.of(task);
+    service.getSharesList().forEach(paths::remove);
+    return spec.getVolumeRoaming() ? Map.of() : paths;
   }
 
   /// The devices that another node may lack.

@@ -148,20 +148,11 @@ final class PlacementWeakPoints {
       if (service.is(Workload.WORKLOAD_CLUSTERED)) {
         return pinned(service, text, "Keep the data in a named volume, which can have backups.");
       }
-      var condition =
-          service.isDeclared()
-              ? ""
-              : ("Roaming is safe only if the path can have two writers, because a task"
-                      + " of %s on a disconnected node keeps running beside its replacement. If"
-                      + " so, set x-skein.workload: stateless, and otherwise singleton, which"
-                      + " prevents that.")
-                  .formatted(service.name);
       return pinned(
-              service,
-              text,
-              "Keep the data in a named volume, which can have a standby and backups. If all nodes"
-                  + " share the path, set x-skein.volume_roaming.")
-          .map(point -> point.setCondition(condition));
+          service,
+          text,
+          "Keep the data in a named volume, which can have a standby and backups. If all nodes"
+              + " share the path, set x-skein.volume_roaming.");
     }
     var needed = new ArrayList<>(service.devices());
     needed.addAll(paths.keySet());

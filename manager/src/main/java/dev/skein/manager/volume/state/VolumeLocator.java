@@ -103,6 +103,7 @@ public final class VolumeLocator {
     var paths = NodePaths.of(spec);
     return paths.keySet().stream()
         .filter(path -> paths.getOrDefault(path, false) && !DataMount.isPerTask(path))
+        .filter(path -> !service.getSharesList().contains(path))
         .toList();
   }
 

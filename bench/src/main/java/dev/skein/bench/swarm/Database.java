@@ -29,7 +29,8 @@ final class Database {
 
   Database(SwarmUnderTest swarm, MoveMethods movers, int megabytes) throws IOException {
     this.movers = movers;
-    sockets = Files.createDirectory(swarm.sandbox().directory().resolve("sockets"));
+    // A path that is named like a socket doesn't pin the replica.
+    sockets = Files.createDirectory(swarm.sandbox().directory().resolve("pg.sock"));
     Files.setAttribute(sockets, "unix:mode", 01777);
     var image = Postgres.push(swarm.sandbox());
     for (var node : swarm.nodes()) {

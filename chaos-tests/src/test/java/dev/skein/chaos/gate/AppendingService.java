@@ -57,7 +57,9 @@ record AppendingService(TestLab lab, String name, Path outside) {
   static AppendingService create(TestLab lab, LabNode home) throws IOException {
     // Not from the seed: two runs on one machine must not find each other's processes.
     var name = "ledger-" + UUID.randomUUID();
-    var appender = new AppendingService(lab, name, Files.createDirectory(lab.root().resolve(name)));
+    // A path that is named like a socket doesn't pin the replica.
+    var outside = lab.root().resolve(name + ".sock");
+    var appender = new AppendingService(lab, name, Files.createDirectory(outside));
     Files.createFile(appender.outside.resolve("acknowledged"));
     var spec =
         JsonParser.parseString(

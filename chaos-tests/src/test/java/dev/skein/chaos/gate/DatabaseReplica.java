@@ -98,7 +98,8 @@ record DatabaseReplica(TestLab lab, String name) {
   static DatabaseReplica create(TestLab lab, LabNode owner, LabNode standby, boolean slowLastRound)
       throws IOException {
     var replica = new DatabaseReplica(lab, "db-" + UUID.randomUUID().toString().substring(0, 8));
-    var template = lab.root().resolve("database");
+    // A path that is named like a socket doesn't pin the replica.
+    var template = lab.root().resolve("database.sock");
     if (!Files.exists(template)) {
       Files.setAttribute(Files.createDirectory(template), "unix:mode", 01777);
       Files.writeString(template.resolve("image"), Postgres.push(lab.sandbox().orElseThrow()));

@@ -101,7 +101,7 @@ final class ApplicationScene {
     stack.skein(
         """
         service create -d --name ? --constraint ? --network ? --sysctl net.ipv4.tcp_syn_retries=1
-          --mount ? --mount ? --init ? bash /work/clients.sh ? ?
+          --volume-roaming --workload stateless --mount ? --mount ? --init ? bash /work/clients.sh ? ?
         """,
         name,
         constraint,

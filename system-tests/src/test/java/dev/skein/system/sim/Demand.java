@@ -141,18 +141,31 @@ record Demand(Service service, long version, TaskSpec task, EndpointSpec endpoin
     return storage(mount -> !isStateless && !mount.getReadOnly());
   }
 
-  /// The storage that ties a replica to its node: local volumes, and a stack's writable bind
-  /// mounts.
+  /// The storage that ties a replica to its node: local volumes, writable bind mounts, and a VM's
+  /// disk.
   List<Storage> pinnedData() {
     if (service.getSpec().getVolumeRoaming() || isPerNode()) {
       return List.of();
     }
-    var bindsPin = !stack().isEmpty();
-    return storage(mount ->
-            mount.getType() == MountType.MOUNT_TYPE_VOLUME || (bindsPin && !mount.getReadOnly()))
-        .stream()
-        .filter(storage -> storage.kind != Storage.Kind.NETWORK_VOLUME)
-        .toList();
+    var pinned =
+        storage(mount -> mount.getType() == MountType.MOUNT_TYPE_VOLUME || !mount.getReadOnly());
+    pinned.removeIf(storage -> storage.kind == Storage.Kind.NETWORK_VOLUME);
+    if (keepsUnnamedDisk()) {
+      var name = service.getSpec().getName() + ".{{.Task.Slot}}.disk";
+      pinned.add(new Storage(Storage.Kind.LOCAL_VOLUME, name));
+    }
+    return pinned;
+  }
+
+  private boolean keepsUnnamedDisk() {
+    var spec = service.getSpec();
+    return task.getRuntime().equals("vm")
+        && task.getContainerSpec().getMountsList().stream()
+            .noneMatch(it -> it.getTarget().equals("/"))
+        && !isJob()
+        && !spec.getVolumeDiscard()
+        && spec.getUpdateConfig().getOrder() != UpdateOrder.UPDATE_ORDER_START_FIRST
+        && spec.getRollbackConfig().getOrder() != UpdateOrder.UPDATE_ORDER_START_FIRST;
   }
 
   /// The storage that another node may lack. With roaming, a bind mount counts as a network share.

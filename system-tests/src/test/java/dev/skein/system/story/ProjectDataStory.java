@@ -60,10 +60,10 @@ abstract class ProjectDataStory extends ContainerLabStory {
   @Test
   @Order(1)
   void theAnonymousVolumeOfARunningTaskIsTakenOverAndHandedOn() throws Exception {
-    // Outside a project, a task gets the volume that earlier releases gave every task.
+    // A service that discards gets the volume that earlier releases gave every task.
     skein(
         "service create -d --name keep_db --label com.docker.stack.namespace=keep -e ROW=a"
-            + " --mount target=/db ? sh -c ?",
+            + " --volume-discard --mount target=/db ? sh -c ?",
         image(),
         SCRIPT);
     awaitRows("keep_db", "a");

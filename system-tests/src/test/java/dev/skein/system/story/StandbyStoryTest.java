@@ -339,9 +339,8 @@ final class StandbyStoryTest {
     skein("volume repository add nas ? --password-secret restic", disk.resolve("repo").toString());
     skein(
         "service create --name fast --init --constraint node.role==worker --standby-every 1s"
-            + " --mount ? --mount ? --backup-include /srv ? sh -c ?",
+            + " --mount ? ? sh -c ?",
         "source=fast,target=/data,volume-label=skein.disk=" + disk,
-        "type=bind,target=/srv,source=" + bound,
         lab.sandbox().orElseThrow().image(),
         "echo start >>/data/starts; exec sleep 1000");
     var owner = lab.node(skein("service ps --format {{.Node}} fast"));
@@ -351,6 +350,12 @@ final class StandbyStoryTest {
     skein("volume move fast --to " + other);
     skein("volume checkpoint fast --name one");
     skein("volume revert --force fast one");
+    Standbys.awaitCaughtUp(cli, "fast", owner.name());
+    // A bind mount pins its replica, which then can't have a standby.
+    skein(
+        "service update --standby=false --accept-losses standby --mount-add ?"
+            + " --backup-include-add /srv fast",
+        "type=bind,target=/srv,source=" + bound);
     Files.move(bound, disk.resolve("replaced"));
     Files.createDirectory(bound);
     skein("volume backup fast.1-srv");
@@ -358,7 +363,6 @@ final class StandbyStoryTest {
 
     assertThat(other.data().resolve("volumes/fast/_data/starts").toRealPath()).startsWith(disk);
     assertThat(other.data().resolve("volumes/fast.1-srv/_data/file")).hasContent("in a bind");
-    Standbys.awaitCaughtUp(cli, "fast", owner.name());
     skein("service rm fast");
     Await.soon(
         "its task is gone",

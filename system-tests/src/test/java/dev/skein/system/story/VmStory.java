@@ -48,6 +48,7 @@ abstract class VmStory extends ContainerLabStory {
           healthcheck: {test: [CMD, "true"], timeout: 1m, start_period: 5m, start_interval: 1s}
           deploy: {replicas: 2, update_config: {parallelism: 1, monitor: 1s}}
           x-skein:
+            volume_discard: true
             vm: {memory: 128m, user_data: "#!/bin/sh\\necho $$VERSION >/www/version"}
       networks:
         backend: {external: true}
@@ -406,7 +407,7 @@ abstract class VmStory extends ContainerLabStory {
     importImage(ova, "legacy:1");
     skein(
         "service create -d --name legacy --vm --network backend --constraint node.role==worker"
-            + " --stop-grace-period 1h legacy:1");
+            + " --volume-discard --stop-grace-period 1h legacy:1");
 
     var task = running("legacy");
     var devices =
@@ -515,6 +516,7 @@ abstract class VmStory extends ContainerLabStory {
     running("box");
     // The deleted files are whiteouts.
     inside("box", "echo written >/note; rm -f /bin/vi; mv /etc/passwd /passwd");
+    assertRootSurvives("service update -d --force box");
     assertRootSurvives("service update -d --keep-disk box box");
     assertRootSurvives(
         "volume move box --to " + (ps("box", "{{.Node}}").equals("m1") ? "w1" : "m1"));
@@ -523,7 +525,7 @@ abstract class VmStory extends ContainerLabStory {
     inside("box", "echo later >/note");
     assertRootSurvives("volume restore --repository roots box --overwrite");
 
-    skein("service update --keep-disk-rm box");
+    skein("service update --keep-disk-rm --volume-discard box");
     running("box");
     awaitInside("box", "test ! -e /note && echo written >/note && rm -f /bin/vi /etc/passwd", "");
     assertThat(warnings("service rm box")).contains("skein volume recover box.1 VOLUME");

@@ -22,6 +22,7 @@ import dev.skein.manager.service.successor.Successors.Reason;
 import dev.skein.manager.singleton.state.LeaseHolders;
 import dev.skein.manager.singleton.state.ShareWriters;
 import dev.skein.manager.volume.state.Replicas;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
@@ -29,6 +30,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
+import dev.skein.state.SpecRevisions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -312,7 +314,25 @@ public final class RestartPlanner implements Planner {
           return;
         }
       }
-      plan.desire(task, TaskState.TASK_STATE_RUNNING);
+      if (lacksWrittenVolume(task, history, service.service())) {
+        plan.create(
+            successors.replace(Reason.NODE_CANNOT_START, service.service(), task, plan).build());
+      } else {
+        plan.desire(task, TaskState.TASK_STATE_RUNNING);
+      }
+    }
+
+    /// Whether the task was placed before its predecessor turned out to have data on another node.
+    private boolean lacksWrittenVolume(Task task, SlotHistory history, Service service) {
+      if (task.getNodeId().isEmpty()
+          || history.tasks().stream()
+              .filter(old -> !old.getNodeId().equals(task.getNodeId()))
+              .allMatch(old -> old.getStatus().getWrittenVolumesCount() == 0)) {
+        return false;
+      }
+      var revision = SpecRevisions.template(service, task.getSpecVersion());
+      var home = VolumeLocator.of(state, service, revision).get(task.getSlot());
+      return home != null && !home.node().getId().equals(task.getNodeId());
     }
 
     /// Whether the task's restart delay still lasts. A policy with a shorter delay shortens it.

@@ -56,7 +56,7 @@ public final class Successors {
     UPDATE,
     /// It runs, and moves to a chosen node.
     MOVE,
-    /// It has not started, and its node can't start tasks.
+    /// It has not started, and its node can't start tasks or lacks its data.
     NODE_CANNOT_START,
     /// It must follow a task with which it shares namespaces.
     SHARED_NAMESPACE,

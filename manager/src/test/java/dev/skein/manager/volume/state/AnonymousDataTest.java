@@ -137,4 +137,19 @@ class AnonymousDataTest {
     assertThat(explanation.getSentencesList())
         .anySatisfy(it -> assertThat(it).contains(VOLUME, "hides", "--volume-discard"));
   }
+
+  @Test
+  void aSuccessorThatWasPlacedBeforeTheVolumeWasKnownIsReplaced() {
+    var first = start(db());
+    lists("z", List.of(), List.of());
+    world.drain("z").workExcept(task -> task.getId().equals(first.getId()));
+    assertThat(world.slot("db", 1).getNodeId()).isEqualTo("a");
+
+    var ended = first.getStatus().toBuilder().setState(TaskState.TASK_STATE_SHUTDOWN);
+    world.change(ChangeSets.status(first, ended.addWrittenVolumes(VOLUME).build()));
+    assertThat(world.passWorking(ofSeconds(60)).running("db")).isEmpty();
+
+    world.availability("z", NodeAvailability.NODE_AVAILABILITY_ACTIVE).work();
+    assertThat(world.running("db")).extracting(Task::getNodeId).containsExactly("z");
+  }
 }

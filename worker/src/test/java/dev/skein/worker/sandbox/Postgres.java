@@ -10,8 +10,9 @@ import java.util.Map;
 /// The machine's PostgreSQL as an image. The image has only links, so its containers need the
 /// machine's `/usr` at the same place, read-only.
 ///
-/// A container keeps its database below [#DATA], and makes it if there is none. It listens on TCP
-/// port 5432 and on a socket in [#SOCKETS], and lets the user `postgres` in without a password.
+/// A container keeps its database in the image's volume [#DATA], and makes it if there is none. It
+/// listens on TCP port 5432 and on a socket in [#SOCKETS], and lets the user `postgres` in without
+/// a password.
 public final class Postgres {
   public static final String DATA = "/data";
   public static final String SOCKETS = "/sockets";
@@ -56,6 +57,8 @@ public final class Postgres {
         Map.of(
             "User",
             "web",
+            "Volumes",
+            Map.of(DATA, Map.of()),
             "Env",
             List.of("PATH=/bin:" + program("postgres").getParent()),
             "Cmd",

@@ -6,6 +6,7 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.DeclarationLabels;
 import dev.skein.manager.service.admission.RelativeBindMounts;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.TaskChangeRules;
@@ -87,6 +88,7 @@ final class ServiceDeployStep {
         running == null
             ? ServiceSpec.getDefaultInstance()
             : DefinitionMapper.withNetworkNames(state, running.getSpec());
+    spec = DeclarationLabels.apply(spec);
     spec = VmImageRules.filled(state, present, BackupRepositories.filled(state, present, spec));
     if (running == null) {
       spec = RouteLabels.expected(present, spec);

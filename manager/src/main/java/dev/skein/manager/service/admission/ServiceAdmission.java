@@ -76,6 +76,8 @@ public final class ServiceAdmission {
     var given = ServiceCounts.filled(request.getSpec());
     var spec = ServiceNetworkRules.resolved(state, ContainerRules.withoutEmptySettings(given));
     var warnings = new ArrayList<String>();
+    DeclarationLabels.check(ServiceSpec.getDefaultInstance(), spec);
+    spec = DeclarationLabels.apply(spec);
     spec = RouteLabels.applied(ServiceSpec.getDefaultInstance(), spec, warnings);
     spec = BackupRepositories.filled(state, ServiceSpec.getDefaultInstance(), spec);
     spec = VmImageRules.filled(state, ServiceSpec.getDefaultInstance(), spec);
@@ -137,7 +139,7 @@ public final class ServiceAdmission {
     var given = ServiceCounts.filled(request.getSpec());
     var warnings = new ArrayList<String>();
     if (request.getKeepBeyondDocker() && !request.getRollback()) {
-      given = ExtensionFields.kept(service.getSpec(), given);
+      given = ExtensionFields.kept(DeclarationLabels.revert(service.getSpec()), given);
       given = ComposeOnlyFields.kept(service.getSpec(), given, warnings);
     }
     given =
@@ -149,6 +151,8 @@ public final class ServiceAdmission {
                 ? previousSpec(state, service, dropped, warnings)
                 : ContainerRules.withoutEmptySettings(given));
     if (!request.getRollback()) {
+      DeclarationLabels.check(service.getSpec(), spec);
+      spec = DeclarationLabels.apply(spec);
       spec = RouteLabels.applied(service.getSpec(), spec, warnings);
       spec = FileRouteLabels.applied(state, service, spec, request.getKeepBeyondDocker(), warnings);
       spec = VmImageRules.filled(state, service.getSpec(), spec);

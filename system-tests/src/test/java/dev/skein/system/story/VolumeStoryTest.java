@@ -291,9 +291,10 @@ final class VolumeStoryTest {
     assertThat(cli.ok(list)).isEqualToIgnoringWhitespace("m1 kept.1");
   }
 
-  /// The database's socket is in this directory on whichever node it runs.
+  /// The database's socket is in this directory on whichever node it runs. The suffix tells Skein
+  /// that the bind mount holds no data.
   private static Path sockets() {
-    return CLUSTER.sandbox().directory().resolve("sockets");
+    return CLUSTER.sandbox().directory().resolve("pg.sock");
   }
 
   private void assertDatabaseMoved(PostgresWriter writer, TestNode from, TestNode to)
@@ -368,9 +369,6 @@ final class VolumeStoryTest {
     var password = Files.writeString(directory.resolve("password"), "not a secret");
     cli.ok(words("secret create restic ?", password.toString()));
     cli.ok(words("volume repository add nas ? --password-secret restic", directory + "/nas"));
-    assertThat(cli.fails(words("volume backup pg")))
-        .contains("--backup-exclude-add " + Postgres.SOCKETS);
-    cli.ok(words("service update -d --backup-exclude-add ? pg", Postgres.SOCKETS));
     try (var writer = PostgresWriter.start(sockets())) {
       var before = writer.awaitMore();
       assertThat(cli.ok(words("volume backup pg"))).contains("freeze");

@@ -69,6 +69,8 @@ class LossConsentTest {
           standby | web | --standby=false | true
           standby | web | --standby-failover=false | true
           standby | web | --backup-rm | false
+          data | /data | --mount-rm /data | true
+          data | /data | --mount-rm /logs | false
           empty-variable | KEY | --env-add KEY= | true
           empty-variable | KEY | --env-add KEY2= --env-add KEY | false
           """)

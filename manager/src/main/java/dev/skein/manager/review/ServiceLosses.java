@@ -49,6 +49,7 @@ final class ServiceLosses {
     found.standby();
     found.backups();
     found.variables();
+    DroppedMounts.of(after, was, changed.is()).forEach(found::addNeedingConsent);
     AnonymousLosses.of(after, was, changed.is()).forEach(found::addNeedingConsent);
     found.losses.addAll(SecondWriterLosses.of(after, changed));
     if (was.getDeployment().equals(changed.is().getDeployment())) {

@@ -30,6 +30,7 @@ record NamedRemovals(Arguments arguments, JsonObject before, JsonObject after) {
           arguments.is("backup-rm")
               || arguments.has("backup-include-rm")
               || "".equals(arguments.text("backup-schedule"));
+      case LOSS_TYPE_DATA -> arguments.texts("mount-rm").contains(loss.getSubject());
       case LOSS_TYPE_EMPTY_VARIABLE ->
           arguments.texts("env-add").stream()
               .anyMatch(variable -> variable.startsWith(loss.getSubject() + "="));

@@ -10,7 +10,6 @@ import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
@@ -60,15 +59,11 @@ public final class VolumeWarnings {
       var old = before.serviceByName(name);
       var had = homes(before, old == null ? service : old);
       var has = homes(after, service);
-      if (old != null) {
-        warnings.addAll(unmounted(before, old, service, has.keySet()));
-      }
       for (var entry : new TreeMap<>(had).entrySet()) {
         var slot = entry.getKey();
         var source = entry.getValue().claim().getVolume();
-        // The review asks for consent before a replica gives up an anonymous volume.
-        var isGivenUp = AnonymousVolumes.isName(source) && !VolumeLocator.mounts(service, source);
-        if (VolumeLocator.mayRun(after, service, slot) && !isGivenUp) {
+        // The review asks for consent before a replica gives up a mount.
+        if (VolumeLocator.mayRun(after, service, slot) && VolumeLocator.mounts(service, source)) {
           var warning = warning(service, slot, entry.getValue(), has.get(slot), before, after);
           if (warning != null) {
             warnings.add(warning);
@@ -148,29 +143,6 @@ public final class VolumeWarnings {
             && VolumeClaimHolders.heir(after, had.node()) == null
         ? had.afterRemoval(before, slot)
         : null;
-  }
-
-  /// Names the data that the new spec no longer mounts, of the replicas that keep their home.
-  private static List<String> unmounted(
-      ClusterState state, Service old, Service next, Set<Integer> slots) {
-    var name = next.getSpec().getName();
-    var warnings = new ArrayList<String>();
-    for (var node : VolumeClaimHolders.of(state)) {
-      for (var claim : node.getVolumeClaimsList()) {
-        if (claim.getService().equals(name)
-            && slots.contains(claim.getSlots(0))
-            && !AnonymousVolumes.isName(claim.getVolume())
-            && VolumeLocator.mounts(old, claim.getVolume())
-            && !VolumeLocator.mounts(next, claim.getVolume())) {
-          warnings.add(
-              "%s no longer mounts the %s, where its data stays"
-                  .formatted(
-                      name,
-                      new VolumeLocator.Home(node, claim).describe(state, claim.getSlots(0))));
-        }
-      }
-    }
-    return warnings;
   }
 
   /// The names of the services that the change concerns, and that have claims.

@@ -12,6 +12,8 @@ import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.Convergence;
 import dev.skein.manager.volume.plan.VolumeClaimPlanner;
+import dev.skein.manager.volume.state.VolumeLocator;
+import dev.skein.manager.volume.state.VolumeReferences;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ConvergenceRequest;
@@ -202,6 +204,9 @@ class VolumeLocatorTest {
     leave("z");
     assertThat(node(1)).isEmpty();
     // Without its data, the lower slot is the one that goes.
+    world.state().tasksOfNode("z").stream()
+        .map(task -> ChangeSets.remove(Kinds.TASK, task.getId()))
+        .forEach(world::change);
     world.node("z", Node.Builder::clearVolumeClaims).scale("db", 1).work();
     leave("a");
 
@@ -336,7 +341,8 @@ class VolumeLocatorTest {
     assertThat(update(container())).isEmpty();
     var renamed = container();
     renamed.getTaskTemplateBuilder().getContainerSpecBuilder().getMountsBuilder(0).setSource("dta");
-    assertThat(update(renamed)).containsExactly(parted);
+    assertThat(update(renamed))
+        .containsExactly("db no longer mounts the volume data on node z, where its data stays");
     assertThat(update(container())).isEmpty();
   }
 

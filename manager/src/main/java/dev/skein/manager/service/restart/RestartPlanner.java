@@ -324,13 +324,14 @@ public final class RestartPlanner implements Planner {
 
     /// Whether the task was placed before its predecessor turned out to have data on another node.
     private boolean lacksWrittenVolume(Task task, SlotHistory history, Service service) {
+      var revision = SpecRevisions.template(service, task.getSpecVersion());
+      var hasMounts = revision.getContainerSpec().getMountsCount() > 0;
       if (task.getNodeId().isEmpty()
           || history.tasks().stream()
               .filter(old -> !old.getNodeId().equals(task.getNodeId()))
-              .allMatch(old -> old.getStatus().getWrittenVolumesCount() == 0)) {
+              .noneMatch(old -> hasMounts || old.getStatus().getWrittenVolumesCount() > 0)) {
         return false;
       }
-      var revision = SpecRevisions.template(service, task.getSpecVersion());
       var home = VolumeLocator.of(state, service, revision).get(task.getSlot());
       return home != null && !home.node().getId().equals(task.getNodeId());
     }

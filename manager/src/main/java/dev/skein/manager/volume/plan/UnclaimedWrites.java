@@ -1,23 +1,26 @@
 package dev.skein.manager.volume.plan;
 
+import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.volume.state.AbandonedVolumes;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
-/// Finds the anonymous volumes to which a slot's last task wrote so late that it stopped before its
-/// node reported the data. Pure.
+/// Finds the data that a slot's last task wrote without its node reporting that in time. Pure.
 final class UnclaimedWrites {
   private UnclaimedWrites() {}
 
-  /// Returns the node of each such volume, by its claim source.
+  /// Returns the node of each anonymous volume that the task wrote to just before it stopped,
+  /// by its claim source.
   ///
   /// @param tasks of one slot, the oldest first
   static Map<String, String> find(ClusterState state, Service service, List<Task> tasks) {
@@ -49,10 +52,45 @@ final class UnclaimedWrites {
     return found;
   }
 
+  /// Returns the slot's last task if it may have written to its mounts without getting a claim:
+  /// its node went down before it reported the start, or reported it only after the task was told to
+  /// stop. Returns null if there is none, or if the replica has data on another node.
+  ///
+  /// @param tasks of one slot, the oldest first
+  static @Nullable Task findUnclaimedStart(ClusterState state, Service service, List<Task> tasks) {
+    for (var task : tasks.reversed()) {
+      var hasStarted = VolumeClaimPlanner.hasStarted(task);
+      if (hasStarted || mayHaveStarted(state, task)) {
+        var isClaimable =
+            !(hasStarted && TaskStates.wantsToRun(task))
+                && !task.getVolumesMoved()
+                && !service.hasOneOff()
+                && !service.getSpec().getVolumeRoaming()
+                && state.node(task.getNodeId()) != null
+                && !AbandonedVolumes.find(service, task.getSlot())
+                    .getNodeIdsList()
+                    .contains(task.getNodeId());
+        return isClaimable && !isClaimedElsewhere(state, service, task) ? task : null;
+      }
+    }
+    return null;
+  }
+
+  /// A task with a restart delay was held back at first, so it counts only while it is to run.
+  private static boolean mayHaveStarted(ClusterState state, Task task) {
+    return SlotHistory.isLost(task, state)
+        && !SlotHistory.wasNeverAssigned(task)
+        && !TaskStates.isTerminal(task.getStatus().getState())
+        && (TaskStates.wantsToRun(task)
+            ? task.getDesiredState() != TaskState.TASK_STATE_READY
+            : !task.hasStartAfter());
+  }
+
   private static boolean isClaimedElsewhere(ClusterState state, Service service, Task task) {
     var name = service.getSpec().getName();
     return VolumeClaimHolders.of(state, name).stream()
         .filter(node -> !node.getId().equals(task.getNodeId()))
+        .filter(node -> !AbandonedVolumes.isReleased(service, task.getSlot(), node))
         .flatMap(node -> node.getVolumeClaimsList().stream())
         .anyMatch(claim ->
             claim.getService().equals(name)

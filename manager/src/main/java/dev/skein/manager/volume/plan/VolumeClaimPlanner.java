@@ -13,6 +13,7 @@ import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.vm.Vms;
 import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.volume.DataMount;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Service;
@@ -185,6 +186,10 @@ public final class VolumeClaimPlanner implements Planner {
               uses.computeIfAbsent(
                       new Key(service.getSpec().getName(), source), _ -> new HashMap<>())
                   .put(slot.number(), nodeId));
+      var unclaimed = UnclaimedWrites.findUnclaimedStart(state, service, tasks);
+      if (unclaimed != null) {
+        claimMounts(state, service, unclaimed, uses);
+      }
       // The newest task wins, also where the runs of a job overlap.
       for (var task : tasks) {
         var revision = SpecRevisions.find(service, task.getSpecVersion());
@@ -211,6 +216,20 @@ public final class VolumeClaimPlanner implements Planner {
       }
     }
     return uses;
+  }
+
+  private static void claimMounts(
+      ClusterState state, Service service, Task task, Map<Key, Map<Integer, String>> uses) {
+    var revision = SpecRevisions.find(service, task.getSpecVersion());
+    if (revision == null || DataMount.written(revision.getTask()).isEmpty()) {
+      return;
+    }
+    for (var source : sources(state, service, revision.getTask(), task)) {
+      if (VolumeLocator.mounts(service, source)) {
+        uses.computeIfAbsent(new Key(service.getSpec().getName(), source), _ -> new HashMap<>())
+            .put(task.getSlot(), task.getNodeId());
+      }
+    }
   }
 
   /// A new feature level lets the disks of running tasks be kept, and a migration moves one.

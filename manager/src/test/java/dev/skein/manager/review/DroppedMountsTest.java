@@ -3,7 +3,6 @@ package dev.skein.manager.review;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
-import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ContainerSpec;

@@ -27,8 +27,8 @@ import java.util.TreeMap;
 /// The directories that the tasks of a [CarelessRun] mount: volumes, host paths, network shares and
 /// a backup repository. Replaces the classes `VolumeStore` and `VolumeWatcher` of the nodes.
 final class SimulatedStorage {
-  /// How often a node looks for data in its anonymous volumes. A real node may take 30 seconds.
-  static final Duration REPORT_INTERVAL = Duration.ofSeconds(4);
+  /// How often a node looks for data in its anonymous volumes.
+  static final Duration REPORT_INTERVAL = Duration.ofSeconds(2);
 
   /// Where every node has mounted the same network file system.
   static final String SHARE = "/mnt/nfs";
@@ -114,6 +114,14 @@ final class SimulatedStorage {
 
   private Map<String, Markers> paths(SimulatedWorker worker) {
     return pathsByNode.computeIfAbsent(worker.id(), _ -> new TreeMap<>());
+  }
+
+  /// Returns the anonymous volumes with data of a task that has just ended.
+  List<String> findWrittenAnonymous(SimulatedWorker worker, String taskId) {
+    return worker.volumesOf(taskId).stream()
+        .filter(name -> AnonymousVolumes.isName(name) && worker.volumes().volumes.containsKey(name))
+        .filter(name -> !volume(worker, name).isEmpty())
+        .toList();
   }
 
   /// Copies the content of a volume, if that step of a job does so.

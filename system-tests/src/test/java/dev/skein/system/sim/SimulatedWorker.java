@@ -624,10 +624,17 @@ final class SimulatedWorker {
 
   // ---- The agent
 
-  private void on(AgentEvent event) {
-    if (agent != null) {
-      perform(agent.on(event, time.now()));
+  private void on(AgentEvent given) {
+    var event = given;
+    var storage = cluster.storage();
+    if (agent == null) {
+      return;
+    } else if (storage != null
+        && event instanceof AgentEvent.OfTask(var task, TaskEvent.Exited exit)) {
+      var written = storage.findWrittenAnonymous(this, task);
+      event = new AgentEvent.OfTask(task, exit.withWrittenVolumes(written));
     }
+    perform(agent.on(event, time.now()));
   }
 
   private void tell(String task, TaskEvent event, Duration delay) {

@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 final class UnclaimedWrites {
   private UnclaimedWrites() {}
 
-  /// Returns the node of each anonymous volume that the task wrote to just before it stopped,
-  /// by its claim source.
+  /// Returns the node of each anonymous volume that the task wrote to just before it stopped, by
+  /// its claim source.
   ///
   /// @param tasks of one slot, the oldest first
   static Map<String, String> find(ClusterState state, Service service, List<Task> tasks) {
@@ -52,8 +52,8 @@ final class UnclaimedWrites {
     return found;
   }
 
-  /// Returns the slot's last task if it may have written to its mounts without getting a claim:
-  /// its node went down before it reported the start, or reported it only after the task was told to
+  /// Returns the slot's last task if it may have written to its mounts without getting a claim: its
+  /// node went down before it reported the start, or reported it only after the task was told to
   /// stop. Returns null if there is none, or if the replica has data on another node.
   ///
   /// @param tasks of one slot, the oldest first

@@ -12,8 +12,6 @@ import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.Convergence;
 import dev.skein.manager.volume.plan.VolumeClaimPlanner;
-import dev.skein.manager.volume.state.VolumeLocator;
-import dev.skein.manager.volume.state.VolumeReferences;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ConvergenceRequest;

@@ -121,7 +121,7 @@ class SecondWritersTest extends StackWorld {
         .hasMessageContainingAll(
             "volume data",
             "add --replicas-max-per-node 1",
-            "add --volume-together (Docker: --label skein.volume-together=true)");
+            "add --volume-together (with the Docker client, the label skein.volume-together=true)");
     assertThatThrownBy(
             () -> create(writer("web", 2, "data").setWorkload(Workload.WORKLOAD_STATELESS)))
         .hasMessageContaining("--volume-together");

@@ -49,7 +49,10 @@ public final class SharingAdvice {
       case DOCKER_UPDATE -> describe(spec, client, "--label-add %s=true".formatted(LABEL), key);
       case CREATE ->
           describe(
-              spec, client, "--volume-together (Docker: --label %s=true)".formatted(LABEL), key);
+              spec,
+              client,
+              "--volume-together (with the Docker client, the label %s=true)".formatted(LABEL),
+              key);
     };
   }
 

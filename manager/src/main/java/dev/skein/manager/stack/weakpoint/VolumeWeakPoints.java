@@ -8,6 +8,7 @@ import static dev.skein.proto.v1.Workload.WORKLOAD_UNSPECIFIED;
 
 import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
+import dev.skein.manager.volume.admission.OmittedMounts;
 import dev.skein.manager.volume.admission.StandbyRules;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.BackupRepositories;
@@ -206,6 +207,13 @@ final class VolumeWeakPoints {
                   ? "An admin adds a repository with \"skein volume repository add\". Then set a"
                       + " schedule in x-skein.backup."
                   : "Set a schedule and one of the cluster's repositories in x-skein.backup."));
+    }
+    var undeclared = OmittedMounts.undeclared(service.spec);
+    if (!undeclared.isEmpty()) {
+      return Optional.of(
+          point.setAdvice(
+              "Set a schedule in x-skein.backup, and list %s under its include or exclude."
+                  .formatted(String.join(", ", undeclared))));
     }
     point.addCompose(service.line("x-skein.backup.schedule", "\"0 3 * * *\""));
     return Optional.of(

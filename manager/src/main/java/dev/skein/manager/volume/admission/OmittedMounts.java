@@ -33,7 +33,8 @@ public final class OmittedMounts {
         .toList();
   }
 
-  private static List<String> undeclared(ServiceSpec spec) {
+  /// Returns those of [#notExcluded] that the backups don't include either.
+  public static List<String> undeclared(ServiceSpec spec) {
     return notExcluded(spec).stream().filter(it -> !OutsideMount.isIncluded(spec, it)).toList();
   }
 

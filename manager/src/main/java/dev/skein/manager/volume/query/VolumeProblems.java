@@ -20,6 +20,7 @@ import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -171,7 +172,15 @@ public record VolumeProblems(ClusterState state, Instant now) {
     if (service == null || VolumeBackupStates.cron(service) == null) {
       flags.add("--backup-schedule @daily");
     }
-    uncovered(name).forEach(mount -> flags.add("--backup-include-add " + mount.target()));
+    var spec = service == null ? ServiceSpec.getDefaultInstance() : service.getSpec();
+    // A new schedule is refused unless it also excludes what other services back up.
+    OutsideMount.of(spec).stream()
+        .filter(mount -> !OutsideMount.isIncluded(spec, mount.target()))
+        .filter(mount -> !OutsideMount.isExcluded(spec, mount.target()))
+        .map(mount ->
+            "--backup-%s-add %s"
+                .formatted(isCovered(mount) ? "exclude" : "include", mount.target()))
+        .forEach(flags::add);
     return "Run %s\"skein service update %s %s\"."
         .formatted(
             state.objects(Kinds.REPOSITORY).isEmpty()

@@ -268,4 +268,24 @@ class VolumeProblemsTest {
                 VolumeBackupConfig.newBuilder().setSchedule("@daily").addInclude("/data")));
     assertThat(texts(ProblemType.PROBLEM_TYPE_BACKUP_MISSING)).isEmpty();
   }
+
+  @Test
+  void theAdvisedScheduleExcludesAPathThatAnotherServiceBacksUp() {
+    addRepository();
+    var saver = World.replicated("saver", 1);
+    saver.getVolumeBackupBuilder().setSchedule("@daily").addInclude("/shared");
+    var web = World.replicated("web", 1);
+    for (var spec : List.of(saver, web)) {
+      var container = spec.getTaskTemplateBuilder().getContainerSpecBuilder();
+      container.addMountsBuilder().setSource("/srv/shared").setTarget("/shared");
+    }
+    var container = web.getTaskTemplateBuilder().getContainerSpecBuilder();
+    container.addMountsBuilder().setSource("/srv/own").setTarget("/own");
+    world.create(saver).create(web).work().pass(Duration.ofMinutes(61));
+
+    assertThat(texts(ProblemType.PROBLEM_TYPE_BACKUP_MISSING))
+        .singleElement()
+        .asString()
+        .contains("--backup-exclude-add /shared --backup-include-add /own web");
+  }
 }

@@ -12,6 +12,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.Workload;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Commit;
 import dev.skein.state.Kinds;
@@ -84,6 +85,10 @@ final class RestartInvariant {
     require(
         old == null
             || stoppedByHost.contains(old.getId())
+            // A share's sole writer loses its lease for good once another node could take over.
+            || (old.getSingleton()
+                && Demand.of(old, state).service().getSpec().getWorkload()
+                    != Workload.WORKLOAD_SINGLETON)
             || !old.getNodeId().equals(placed.getNodeId())
             || (!TaskStates.isRunning(old)
                 && old.getStatus().getState() != TaskState.TASK_STATE_SHUTDOWN)

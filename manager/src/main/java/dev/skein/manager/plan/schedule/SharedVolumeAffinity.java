@@ -97,7 +97,8 @@ public final class SharedVolumeAffinity {
     return spec.getTaskTemplate().getContainerSpec().getMountsCount() == 0
         ? List.of()
         : alone.computeIfAbsent(
-            spec.getName(), name -> new SharedVolumes(List.of(spec)).group(name));
+            spec.getName(),
+            name -> new SharedVolumes(List.of(Shares.withoutReported(state, spec))).group(name));
   }
 
   /// Returns the nodes for one task, which may also have to suit the services that share its

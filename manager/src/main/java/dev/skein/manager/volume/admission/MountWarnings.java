@@ -11,7 +11,6 @@ import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
-import dev.skein.proto.v1.Workload;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.List;
@@ -70,15 +69,8 @@ public final class MountWarnings {
         warnings.add(
             ("the drain stops %1$s.%2$d until node %3$s is active again, because Skein"
                     + " can't move the path %4$s; if other nodes have its files too, run \"skein"
-                    + " service update --volume-roaming %1$s\"%5$s")
-                .formatted(
-                    name,
-                    task.getSlot(),
-                    NodeNames.of(node),
-                    paths.getFirst(),
-                    service.getSpec().getWorkload() == Workload.WORKLOAD_UNSPECIFIED
-                        ? ", with --workload singleton unless the path can have two writers"
-                        : ""));
+                    + " service update --volume-roaming %1$s\"")
+                .formatted(name, task.getSlot(), NodeNames.of(node), paths.getFirst()));
       }
     }
     return VolumeWarnings.limited(warnings, "%d more paths stay on the node");

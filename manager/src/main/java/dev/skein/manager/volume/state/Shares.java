@@ -6,6 +6,7 @@ import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.DataMount;
 import dev.skein.model.volume.DataMount.Storage;
 import dev.skein.model.volume.NetworkMounts;
+import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
@@ -113,7 +114,8 @@ public final class Shares {
   }
 
   /// Whether the nodes' reports make the mount a share of the service. The nodes on which the
-  /// service uses it decide. Before the first start, any node that the service may use does.
+  /// service uses it decide. Before the first start, any node that the service may use does, unless
+  /// such a node has local data there.
   ///
   /// A share stays one when nodes lose it. Only `--volume-roaming` lets a replica start on a local
   /// directory instead, and that start ends it.
@@ -130,9 +132,22 @@ public final class Shares {
       return false;
     }
     var users = users(state, service, mount);
-    return users.isEmpty()
-        ? wasReported || mounted.stream().anyMatch(allowed)
-        : users.stream().anyMatch(node -> isMounted(node, mount));
+    if (!users.isEmpty()) {
+      return users.stream().anyMatch(node -> isMounted(node, mount));
+    }
+    return wasReported
+        || (mounted.stream().anyMatch(allowed)
+            && VolumeClaimHolders.of(state).stream()
+                .noneMatch(node -> hasLocalData(node, mount) && allowed.test(node)));
+  }
+
+  /// Whether the node has data of its own there, for example from the service's former name.
+  private static boolean hasLocalData(Node node, DataMount mount) {
+    var source = mount.source();
+    return !isMounted(node, mount)
+        && (node.getDescription().getVolumes().getWithDataList().contains(source)
+            || node.getVolumeClaimsList().stream()
+                .anyMatch(claim -> NodePaths.overlap(claim.getVolume(), source)));
   }
 
   /// Returns the nodes on which the service has a claim or a task with the mount.

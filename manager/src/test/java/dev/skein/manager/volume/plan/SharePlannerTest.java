@@ -117,6 +117,31 @@ class SharePlannerTest {
     assertThat(nodes()).containsExactly("a");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"/mnt/nas", "uploads"})
+  void aRenamedServiceFindsItsLocalDataAlthoughAnotherNodeHasAShareThere(String source) {
+    report("a", NOTHING).create(app(source).setName("old")).work();
+
+    report("b", NAS).removeService("old").work().create(app(source)).passWorking(LONG);
+
+    assertThat(nodes()).containsExactly("a");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void replicasOnAShareAreSpread(boolean isInStack) {
+    var spec = app("/mnt/nas");
+    spec.getModeBuilder().getReplicatedBuilder().setReplicas(3);
+    if (isInStack) {
+      spec.putLabels("com.docker.stack.namespace", "shop");
+    }
+    List.of("a", "b", "c").forEach(name -> report(name, NAS));
+
+    world.create(spec).work();
+
+    assertThat(nodes()).containsExactlyInAnyOrder("a", "b", "c");
+  }
+
   @Test
   void aClaimFromBeforeTheReportIsReleasedWithoutARestart() {
     var first = report("a", NOTHING).create(app("/mnt/nas")).work().slot("app", 1);

@@ -46,6 +46,8 @@ final class ReplicaVolumes {
       // The volume may have come back by a move or restore since an earlier task ended.
       if (!TaskStates.isTerminal(task.state())) {
         discard(task, this::isActive);
+      } else {
+        adoptDisk(task);
       }
     }
   }
@@ -56,6 +58,10 @@ final class ReplicaVolumes {
     if (task == null) {
       return List.of();
     }
+    if (!task.assignment().getReplica().isEmpty()) {
+      adopt(task.assignment().getReplica()::equals);
+    }
+    adoptDisk(task);
     discard(task, id -> !id.equals(taskId) && isActive(id));
     try {
       return List.copyOf(VolumeInventory.handedOn(containers.volumes(), taskId).keySet());
@@ -79,8 +85,7 @@ final class ReplicaVolumes {
     try {
       for (var name : store.names()) {
         if (AnonymousVolumes.isOfReplica(name, replica)
-            && store.users(name).stream().noneMatch(isActive)
-            && !mountsByName(task, name)) {
+            && store.users(name).stream().noneMatch(isActive)) {
           store.setAside(name, isActive, Duration.ofDays(Vms.DISCARDED_DAYS));
         }
       }
@@ -89,13 +94,15 @@ final class ReplicaVolumes {
     }
   }
 
-  /// A spec may mount an anonymous volume by its name, which makes it a named one.
-  private static boolean mountsByName(WorkerTask task, String volume) {
-    var isDefaultDisk =
-        task.assignment().getTask().getKeepsDisk() && AnonymousVolumes.isDisk(volume);
-    return !isDefaultDisk
-        && task.spec().getContainerSpec().getMountsList().stream()
-            .anyMatch(mount -> mount.getSource().equals(volume));
+  private void adoptDisk(WorkerTask task) {
+    var volume = task.assignment().getAdoptingVolume();
+    try {
+      if (!volume.isEmpty()) {
+        containers.volumes().disks().adoptDiskOf(task.id(), volume);
+      }
+    } catch (IOException e) {
+      LOG.warn("volume {} can't adopt the disk of task {}: {}", volume, task.id(), e.toString());
+    }
   }
 
   /// Each task in a replica's history may have a volume, and the newest one that has run counts.

@@ -16,20 +16,25 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 
-/// Finds the anonymous volumes with data that an update takes from their replicas. Pure.
+/// Finds the anonymous volumes with data that a change takes from their replicas. Pure.
 final class AnonymousLosses {
   private AnonymousLosses() {}
 
-  static List<Loss> of(ClusterState state, Service was, Service is) {
+  /// @param was null for a new service, which inherits the volumes of its name
+  static List<Loss> of(ClusterState state, @Nullable Service was, Service is) {
     var name = is.getSpec().getName();
+    var setsAside =
+        AnonymousVolumes.areSetAside(is.getSpec())
+            && (was == null || !AnonymousVolumes.areSetAside(was.getSpec()));
     var named = VolumeLocator.volumesOf(is.getSpec().getTaskTemplate());
     var nodes = VolumeClaimHolders.of(state, name);
     nodes.addAll(state.nodesWithAnonymousVolumesOf(name));
     var texts = new ArrayList<String>();
     for (var node : nodes.stream().distinct().toList()) {
       for (var volume : findWritten(state, node, name)) {
-        if (VolumeLocator.mounts(was, volume)
+        if ((setsAside || (was != null && VolumeLocator.mounts(was, volume)))
             && !VolumeLocator.mounts(is, volume)
             && !named.contains(volume)
             && !named.contains(AnonymousVolumes.source(name, volume))
@@ -65,7 +70,7 @@ final class AnonymousLosses {
 
   private static String describe(Service is, String volume, Node node) {
     var name = is.getSpec().getName();
-    return AnonymousVolumes.areDiscarded(is.getSpec())
+    return AnonymousVolumes.areSetAside(is.getSpec())
         ? "%s discards the data in the volume %s when its task ends; node %s then keeps a copy for %d days"
             .formatted(name, volume, NodeNames.of(node), Vms.DISCARDED_DAYS)
         : "%s no longer mounts the volume %s on node %s, where its data stays"

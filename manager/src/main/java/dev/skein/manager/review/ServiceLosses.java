@@ -41,8 +41,14 @@ final class ServiceLosses {
 
   static List<Loss> of(ClusterState after, ChangedService changed) {
     var was = changed.was();
-    if (was == null || changed.is().getPendingDelete()) {
+    if (changed.is().getPendingDelete()) {
       return SecondWriterLosses.of(after, changed);
+    }
+    if (was == null) {
+      var losses = new ArrayList<>(SecondWriterLosses.of(after, changed));
+      AnonymousLosses.of(after, null, changed.is())
+          .forEach(loss -> losses.add(ConsentLabels.require(loss, List.of(changed))));
+      return losses;
     }
     var found = new ServiceLosses(after, was.getSpec(), changed);
     found.ports();

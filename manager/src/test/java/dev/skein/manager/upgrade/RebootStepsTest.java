@@ -290,7 +290,7 @@ class RebootStepsTest {
 
   @Test
   void aDiskThatTheDrainDiscardsIsAnnounced() throws Rejection {
-    var spec = replicated("erp", 1);
+    var spec = replicated("erp", 1).setVolumeDiscard(true);
     spec.getTaskTemplateBuilder().getContainerSpecBuilder().setSystem(true);
     var task = world.create(spec).work().slot("erp", 1);
     var status = task.getStatus().toBuilder();

@@ -52,6 +52,14 @@ public final class AnonymousVolumes {
     return spec.getVolumeDiscard() || "true".equals(spec.getLabelsMap().get(DISCARD_LABEL));
   }
 
+  /// Whether nodes also set aside the volumes that the service's replicas have from before. They
+  /// don't if the spec mounts one by its name, or names a disk, which may take one over.
+  public static boolean areSetAside(ServiceSpec spec) {
+    return areDiscarded(spec)
+        && spec.getTaskTemplate().getContainerSpec().getMountsList().stream()
+            .noneMatch(mount -> isName(mount.getSource()) || mount.getTarget().equals("/"));
+  }
+
   /// Returns the claim source of the disks of a VM or system container that names no volume.
   public static String diskSource(String service) {
     return service + "." + SLOT + DISK_SUFFIX;

@@ -348,7 +348,9 @@ public final class Agent implements AutoCloseable {
   private boolean isOfReplica(String taskId) {
     var task = tasks.get(taskId);
     return task != null
-        && !(task.assignment().getReplica() + task.assignment().getDiscardingReplica()).isEmpty();
+        && !(task.assignment().getReplica().isEmpty()
+            && task.assignment().getDiscardingReplica().isEmpty()
+            && task.assignment().getAdoptingVolume().isEmpty());
   }
 
   private void postExit(String taskId, TaskEvent.Exited exit) {

@@ -11,10 +11,12 @@ import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.model.network.AddressLists;
 import dev.skein.model.network.Ports;
+import dev.skein.model.vm.Vms;
 import dev.skein.model.volume.BackupSettings;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeBackupConfig;
 import java.util.Comparator;
@@ -22,16 +24,35 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.function.Predicate;
 
-/// The part of [Protections] for the allow lists of a service's ports, its backups and its standby.
+/// The part of [Protections] for the allow lists of a service's ports, its backups, its standby and
+/// its disk.
 ///
 /// @param kept takes the names of what is kept
 record KeptSettings(ServiceSpec running, Intent intent, List<Kept> kept) {
   ServiceSpec addTo(ServiceSpec wanted) {
-    return withStandby(withBackups(withBackupValues(withPorts(wanted))));
+    return withStandby(withBackups(withBackupValues(withPorts(withDisk(wanted)))));
   }
 
   private boolean keeps(LossType type, Predicate<ServiceSpec> hadIt) {
     return !intent.removes(type, running.getName(), hadIt);
+  }
+
+  /// A named volume takes over the default disk, so a rollback to that would boot the bare image.
+  private ServiceSpec withDisk(ServiceSpec wanted) {
+    var present = running.getTaskTemplate().getContainerSpec();
+    var named = present.getMountsList().stream().filter(Vms::isKept).toList();
+    var container = wanted.getTaskTemplate().getContainerSpec();
+    if (!intent.isRollback()
+        || named.isEmpty()
+        || !Vms.keptVolume(container).isEmpty()
+        || !Vms.keepsDisks(Service.newBuilder().setSpec(wanted).build())
+        || !container.getImage().equals(present.getImage())) {
+      return wanted;
+    }
+    kept.add(new Kept("its disk", LossType.LOSS_TYPE_DATA, "--keep-disk-rm"));
+    var spec = wanted.toBuilder();
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().addAllMounts(named);
+    return spec.build();
   }
 
   private ServiceSpec withPorts(ServiceSpec wanted) {

@@ -12,6 +12,7 @@ import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.Vms;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.Node;
@@ -113,12 +114,20 @@ public final class AssignmentBuilder {
         assigned.setFirewall(policy);
       }
     }
-    if (service != null && AnonymousVolumes.areDiscarded(service.getSpec())) {
-      assigned.setDiscardingReplica(service.getSpec().getName() + "." + task.getSlot());
-    } else if (service != null
-        && VolumeLocator.handsOn(state, service)
-        && !isSuperseded(state, task)) {
-      assigned.setReplica(service.getSpec().getName() + "." + task.getSlot());
+    return service == null ? assigned : withReplica(state, service, task, assigned);
+  }
+
+  /// Tells the node what becomes of the task's anonymous volumes and its disk.
+  private static AssignedTask.Builder withReplica(
+      ClusterState state, Service service, Task task, AssignedTask.Builder assigned) {
+    var replica = service.getSpec().getName() + "." + task.getSlot();
+    if (AnonymousVolumes.areSetAside(service.getSpec())) {
+      assigned.setDiscardingReplica(replica);
+    } else if (VolumeLocator.handsOn(state, service) && !isSuperseded(state, task)) {
+      assigned.setReplica(replica);
+    }
+    if (KeptDisks.leavesDiskToAdopt(state, service, task) && !isSuperseded(state, task)) {
+      assigned.setAdoptingVolume(AnonymousVolumes.name(replica, Vms.KEPT_TARGET));
     }
     return assigned;
   }

@@ -66,7 +66,8 @@ final class DefaultDiskRules {
             && !VmImageRules.isSame(disk.getImage(), image(spec))) {
           throw invalid(
               "service %s can't use this image: its disk, the volume %s on node %s, holds changes"
-                  + " to %s. Use that image, or begin anew with --keep-disk VOLUME, or with %s",
+                  + " to %s. Use that image, or begin anew with --keep-disk VOLUME, or with %s"
+                  + " and --accept-losses data",
               name, disk.getVolume(), NodeNames.of(node), disk.getImage(), DISCARD);
         }
       }

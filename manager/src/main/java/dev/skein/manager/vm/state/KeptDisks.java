@@ -69,6 +69,16 @@ public final class KeptDisks {
         && canKeepByDefault(state);
   }
 
+  /// Whether the task was stopped with a disk outside any volume, which its replica is to keep.
+  public static boolean leavesDiskToAdopt(ClusterState state, Service service, Task task) {
+    if (TaskStates.wantsToRun(task) || task.getKeepsDisk() || !keepsByDefault(service)) {
+      return false;
+    }
+    var own = SpecRevisions.template(service, task.getSpecVersion()).getContainerSpec();
+    var image = service.getSpec().getTaskTemplate().getContainerSpec().getImage();
+    return canKeepByDefault(state) && Vms.keptVolume(own).isEmpty() && own.getImage().equals(image);
+  }
+
   /// Managers of the previous release can't record which tasks keep their disks.
   public static boolean canKeepByDefault(ClusterState state) {
     return FeatureLevels.level(state.cluster()) >= Feature.FEATURE_SAFE_DEFAULTS_VALUE;

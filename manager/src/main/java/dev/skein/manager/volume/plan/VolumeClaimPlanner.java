@@ -14,6 +14,7 @@ import dev.skein.model.task.TaskStates;
 import dev.skein.model.vm.Vms;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.DataMount;
+import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Service;
@@ -250,6 +251,13 @@ public final class VolumeClaimPlanner implements Planner {
   /// A node's description tells when a task has written to an anonymous volume.
   private static Set<Slot> changedSlots(ClusterState state, DirtyKeys dirty) {
     var slots = new LinkedHashSet<>(dirty.slots());
+    // The paths of running tasks begin to pin when the feature level rises.
+    if (dirty.cluster()) {
+      state.services().values().stream()
+          .filter(service -> !NodePaths.of(service.getSpec().getTaskTemplate()).isEmpty())
+          .flatMap(service -> state.tasksOfService(service.getId()).stream())
+          .forEach(task -> slots.add(Slot.of(task)));
+    }
     for (var id : dirty.nodes()) {
       if (withData(state, id).stream().anyMatch(AnonymousVolumes::isName)) {
         state.tasksOfNode(id).forEach(task -> slots.add(Slot.of(task)));

@@ -94,6 +94,17 @@ class DefaultDiskTest {
   }
 
   @Test
+  void theNodeOfAStoppedMachineOfTheLastReleaseIsToldToKeepTheDisk() {
+    var task = start(erp("legacy:1").setVolumeDiscard(true));
+    world.update("erp", ServiceSpec.Builder::clearVolumeDiscard).work();
+    assertThat(AssignmentBuilder.brief(world.state(), task).getAdoptingVolume()).isEmpty();
+
+    world.scale("erp", 0).settle();
+    assertThat(AssignmentBuilder.brief(world.state(), world.task(task.getId())).getAdoptingVolume())
+        .isEqualTo(DISK);
+  }
+
+  @Test
   void anotherImageNeedsAnotherVolumeOrADiscard() throws Rejection {
     start(erp("legacy:1"));
     assertThatThrownBy(() -> admit(erp("legacy:2")))
@@ -109,6 +120,29 @@ class DefaultDiskTest {
         .setSource("next")
         .setTarget("/");
     admit(named);
+  }
+
+  @Test
+  void aRollbackKeepsTheVolumeThatTookTheDiskOver() throws Rejection {
+    start(erp("legacy:1"));
+    var named = erp("legacy:1");
+    named
+        .getTaskTemplateBuilder()
+        .getContainerSpecBuilder()
+        .addMountsBuilder()
+        .setType(MountType.MOUNT_TYPE_VOLUME)
+        .setSource("root")
+        .setTarget("/");
+    admit(named).changes().forEach(world::change);
+    world.passWorking(ofSeconds(60));
+
+    var request = UpdateServiceRequest.newBuilder().setRef("erp").setRollback(true).build();
+    new Admission(List::of, new SecureRandom())
+        .admit(world.state(), new Mutation.UpdateService(request, world.now()))
+        .changes()
+        .forEach(world::change);
+    world.passWorking(ofSeconds(60));
+    assertThat(assignedVolumes()).containsExactly("root");
   }
 
   @Test

@@ -45,7 +45,7 @@ class MigrationAdmissionTest {
 
   @Test
   void aMachineWithVolumesMovesWithThem() throws Rejection {
-    var task = lab.start(VmWorld.machine("erp", "disk"));
+    var task = lab.start(VmWorld.machine("erp", "disk").setVolumeDiscard(true));
     lab.join("a", VmSupport.Builder::clearCpuModels);
 
     assertThatThrownBy(() -> migrate(task, false)).hasMessageContainingAll("CPU model", "--cold");

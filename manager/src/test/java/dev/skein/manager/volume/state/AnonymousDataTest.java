@@ -4,8 +4,10 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
+import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeAvailability;
@@ -17,6 +19,7 @@ import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.state.ChangeSets;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /// Services outside any stack, whose image has `VOLUME /data`. They begin on node `z`, and a task
@@ -151,5 +154,32 @@ class AnonymousDataTest {
 
     world.availability("z", NodeAvailability.NODE_AVAILABILITY_ACTIVE).work();
     assertThat(world.running("db")).extracting(Task::getNodeId).containsExactly("z");
+  }
+
+  @Test
+  void theBindMountOfARunningTaskPinsOnceTheUpgradeIsComplete() {
+    var spec = db();
+    spec.getTaskTemplateBuilder()
+        .getContainerSpecBuilder()
+        .addMountsBuilder()
+        .setType(MountType.MOUNT_TYPE_BIND)
+        .setSource("/srv/db")
+        .setTarget("/db");
+    world.node("old", it -> it.setDescription(it.getDescription().toBuilder().setFeatureLevel(13)));
+    world.featureLevel(13);
+    start(spec);
+    assertThat(world.state().node("z").getVolumeClaimsList()).isEmpty();
+
+    world.featureLevel(FeatureLevels.PROGRAM).work();
+    assertThat(world.state().node("z").getVolumeClaimsList()).hasSize(1);
+  }
+
+  @Test
+  void aNewServiceNeedsConsentToDiscardTheDataOfItsName() {
+    lists("z", List.of(VOLUME), List.of());
+    var before = world.state();
+    world.create(db().setVolumeDiscard(true));
+    assertThat(ChangeReview.needingConsent(before, world.state(), Map.of(), List.of()))
+        .anyMatch(loss -> loss.getNeedsConsent() && loss.getText().contains(VOLUME));
   }
 }

@@ -252,9 +252,11 @@ public final class TaskStateMachine {
             .setTask(newer.getTask())
             .setInterrupted(newer.getInterrupted());
     if (!newer.getReplica().isEmpty() || !newer.getDiscardingReplica().isEmpty()) {
-      merged.setReplica(newer.getReplica()).setDiscardingReplica(newer.getDiscardingReplica());
+      merged.setReplica(newer.getReplica());
     }
     if (newer.hasStack()) {
+      merged.setDiscardingReplica(newer.getDiscardingReplica());
+      merged.setAdoptingVolume(newer.getAdoptingVolume());
       merged.setStack(newer.getStack()).setWorkloadValue(newer.getWorkloadValue());
       merged.clearShareTargets().addAllShareTargets(newer.getShareTargetsList());
     }

@@ -176,6 +176,23 @@ public final class DiscardedDisks {
     }
   }
 
+  /// Makes a volume of the disk that a task has left, so that it doesn't expire. Does nothing if
+  /// the volume exists: a successor has created it, and adopts the disk itself.
+  public synchronized void adoptDiskOf(String taskId, String volume) throws IOException {
+    if (store.exists(volume)) {
+      return;
+    }
+    var copy =
+        spares.list(_ -> true).stream()
+            .filter(each -> each.getTaskId().equals(taskId) && !each.getServiceId().isEmpty())
+            .max(Comparator.comparing(RetiredVolume::getRetiredAt, Times::compare));
+    if (copy.isPresent()) {
+      store.createWith(volume, Path.of(copy.get().getPath(), DATA));
+      spares.delete(Path.of(copy.get().getPath()));
+      store.disksChanged();
+    }
+  }
+
   /// Moves the default disk of a task's replica into the task's empty volume, if it lies on the
   /// same files of an image. No task of the replica may run.
   ///

@@ -88,6 +88,15 @@ public final class VolumeInventory {
     return volume.containsLabels(TARGET);
   }
 
+  /// Whether this is such a volume, and is known to have no data.
+  static boolean isOfReplicaWithoutData(Volume volume) {
+    try {
+      return isOfReplica(volume) && !hasData(volume);
+    } catch (IOException | UncheckedIOException _) {
+      return false;
+    }
+  }
+
   /// Whether another entry may hold data: a volume whose description is missing or unreadable, or
   /// an admin's link to a disk that is not mounted.
   private static boolean hasOthers(VolumeStore store, Set<String> found) throws IOException {
@@ -103,7 +112,7 @@ public final class VolumeInventory {
     return false;
   }
 
-  private static boolean hasData(Volume volume) throws IOException {
+  static boolean hasData(Volume volume) throws IOException {
     if (!AnonymousVolumes.isName(volume.getName())) {
       return !CopyUp.isEmpty(Path.of(volume.getMountpoint()));
     }

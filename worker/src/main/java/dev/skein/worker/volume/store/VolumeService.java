@@ -144,7 +144,10 @@ public final class VolumeService extends VolumesGrpc.VolumesImplBase {
     var unused =
         filter(query, PRUNE_FILTERS, needed)
             .and(volume -> isDangling(volume, needed) && volume.getOptionsCount() == 0)
-            .and(volume -> all || volume.containsLabels(VolumeStore.ANONYMOUS));
+            .and(volume ->
+                all
+                    || volume.containsLabels(VolumeStore.ANONYMOUS)
+                    || VolumeInventory.isOfReplicaWithoutData(volume));
     var pruned = PrunedVolumes.newBuilder().setSpaceReclaimed(0);
     for (var volume : find(unused, true).getVolumesList()) {
       if (store.removeUnlessUsed(volume.getName()).isEmpty()) {

@@ -284,24 +284,32 @@ public final class VolumeStore {
     return substitute;
   }
 
-  /// Deletes a replica's unwritten volume if this task has a substitute, and no other needs it.
+  /// Frees the name of a replica's volume for the one that its newest task uses instead, unless
+  /// another task needs it or only it has data. If it was written, it stays under another name.
   public void makeWayForSubstitute(
       String taskId, String target, String replica, Predicate<String> isActive) throws IOException {
+    var own = name("", taskId, target);
     var kept = AnonymousVolumes.name(replica, target);
-    if (exists(name("", taskId, target))
-        && exists(kept)
-        && users(kept).stream().noneMatch(isActive)) {
-      busy.exclusively(
-          kept,
-          () -> {
-            if (guard.keeper(kept).isEmpty()
-                && users(kept).stream().noneMatch(isActive)
-                && isUnwritten(kept)) {
-              delete(root.resolve(kept));
-            }
-            return kept;
-          });
+    if (!exists(own) || !exists(kept)) {
+      return;
     }
+    busy.exclusively(
+        kept,
+        () -> {
+          if (!guard.keeper(kept).isEmpty() || users(kept).stream().anyMatch(isActive)) {
+            return kept;
+          }
+          if (isUnwritten(kept)) {
+            delete(root.resolve(kept));
+          } else if (isActive.test(taskId)
+              && roots.of(kept).equals(root)
+              && (VolumeInventory.hasOwnData(this, taskId, target)
+                  || !VolumeInventory.hasData(get(kept)))) {
+            FileTree.delete(root.resolve(kept).resolve("users"));
+            Files.move(root.resolve(kept), root.resolve(kept + "-before-" + taskId));
+          }
+          return kept;
+        });
   }
 
   /// Ends the start of a container.

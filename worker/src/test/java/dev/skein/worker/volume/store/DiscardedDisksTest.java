@@ -88,4 +88,12 @@ class DiscardedDisksTest {
     assertThat(Path.of(named.getMountpoint(), BaseImageRecord.FILE)).exists();
     assertThat(store.names()).containsExactly("root");
   }
+
+  @Test
+  void theDiskOfAStoppedTaskBecomesAVolumeThatDoesNotExpire() throws IOException {
+    end("first", Duration.ofHours(1));
+    store().disks().adoptDiskOf("first", "erp");
+    assertThat(Path.of(store().get("erp").getMountpoint(), "disk")).hasContent("first");
+    assertThat(spares().list(_ -> false)).isEmpty();
+  }
 }

@@ -77,4 +77,18 @@ class VolumeInventoryTest {
     Files.setLastModifiedTime(Files.writeString(data.resolve("rows"), "x"), FileTime.fromMillis(0));
     assertThat(VolumeInventory.of(store).getWithDataList()).containsExactly(KEPT);
   }
+
+  @Test
+  void theVolumeThatATaskWritesToReplacesAStaleOneWhichStaysUnderAnotherName() throws IOException {
+    Files.writeString(acquire("first", "/db").resolve("rows"), "stale");
+    Files.writeString(acquire("old", "/db").resolve("rows"), "live");
+
+    store.makeWayForSubstitute("old", "/db", "db.1", "old"::equals);
+    store.handOn("old", "/db", "db.1");
+    store.release(_ -> true);
+
+    assertThat(acquire("new", "/db").resolve("rows")).hasContent("live");
+    assertThat(Path.of(store.get(KEPT + "-before-old").getMountpoint(), "rows"))
+        .hasContent("stale");
+  }
 }

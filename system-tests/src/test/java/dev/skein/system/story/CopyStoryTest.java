@@ -215,6 +215,48 @@ final class CopyStoryTest {
 
   @Test
   @Order(8)
+  void theCommandThatARefusalNamesMovesTheDataWithItsConstraint() throws Exception {
+    cli.ok(words("node update --label-add disk=ssd w1"));
+    cli.ok(
+        words(
+            "service create -d --name notes --init --constraint node.labels.disk==ssd --mount"
+                + " src=notes,dst=/notes ? sleep 100000",
+            CLUSTER.image()));
+    Tasks.awaitRunning(manager, "notes", 1);
+    cli.ok(words("exec notes sh -c ?", "echo kept >/notes/note"));
+    assertThat(cli.fails(words("node update --move-volumes --label-rm disk w1")))
+        .contains("no other node can take it");
+
+    cli.ok(words("node update --label-add disk=ssd m1"));
+    runNamedCommand(new Docker(manager).fails(words("node update --label-rm disk w1")));
+    awaitNotesOn(manager);
+    runNamedCommand(
+        cli.fails(
+            words(
+                "service update --constraint-rm node.labels.disk==ssd --constraint-add"
+                    + " node.role==worker notes")));
+    awaitNotesOn(worker);
+    cli.ok(words("service rm notes"));
+  }
+
+  private void runNamedCommand(String refusal) {
+    var command = refusal.replaceFirst("(?s).*?run \"skein ([^\"]+)\".*", "$1");
+    assertThat(command).contains("--move-volumes");
+    cli.ok(words(command.replace("'", "")));
+  }
+
+  private void awaitNotesOn(TestNode node) throws Exception {
+    Await.until(
+        "the replica runs with its data on " + node.name(),
+        SOON,
+        () -> {
+          assertThat(Tasks.running(manager, "notes")).map(Tasks::node).containsExactly(node.id());
+          assertThat(cli.ok(words("exec notes cat /notes/note"))).isEqualTo("kept");
+        });
+  }
+
+  @Test
+  @Order(9)
   void commandsSayThatTheyStopAReplicaAndNoneAwaitsItForEver() throws Exception {
     cli.ok(words("service scale -d db=1"));
     Tasks.awaitRunning(manager, "db", 1);

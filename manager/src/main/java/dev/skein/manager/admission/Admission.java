@@ -201,8 +201,8 @@ public final class Admission {
     return switch (mutation) {
       case Mutation.CreateService(var request, var id, var now) ->
           ServiceAdmission.create(state, request, id, now);
-      case Mutation.UpdateService(var request, _, _) when onlyAbandons(request) ->
-          DataRequests.abandon(state, request);
+      case Mutation.UpdateService(var request, _, var now) when onlyAbandons(request) ->
+          DataRequests.abandon(state, request, now);
       case Mutation.UpdateService(var request, var dropped, var now) ->
           DataRequests.addTo(
               ServiceAdmission.update(state, request, dropped, now), state, request, now);

@@ -134,7 +134,8 @@ final class CopyStoryTest {
     local.ok(words("volume rm --ignore-services wal-1"));
     assertThat(cli.ok(words("cp ? volume:wal-1:/", here + "/note"))).contains("node w1");
     cli.ok(words("volume create pg"));
-    assertThat(cli.fails(words("cp volume:pg:/ -"))).contains("choose one with --node");
+    cli.ok(words("cp volume:pg:/dev/table ?", here + "/in-use"));
+    assertThat(here.resolve("in-use")).hasSameBinaryContentAs(here.resolve("pg/dev/table"));
     assertThat(cli.ok(words("volume prune -af"))).doesNotContain("pg");
     assertThat(cli.fails(words("volume rm pg"))).contains("m1, w1", "choose one with --node");
     assertThat(cli.fails(words("volume rm --node w1 pg"))).contains("in use by service db");

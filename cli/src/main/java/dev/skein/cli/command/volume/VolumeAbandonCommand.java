@@ -21,7 +21,8 @@ final class VolumeAbandonCommand {
             "[OPTIONS] SERVICE.SLOT [SERVICE.SLOT...]",
             "Let replicas start once without their volumes and bind-mounted files, if the node"
                 + " that has them can't run the replica. Nothing is deleted or restarted. Each"
-                + " replica is pinned again where it next starts.")
+                + " replica is pinned again where it next starts, or after an hour if it"
+                + " hasn't started by then.")
         .flags(Confirmation.FORCE)
         .examples("skein volume abandon db.1")
         .simpleChange()
@@ -38,7 +39,7 @@ final class VolumeAbandonCommand {
       }
     }
     var warning =
-        "%s may start on another node with empty volumes. Scheduled backups then continue from those, and eventually replace the earlier backups"
+        "within the next hour, %s may start on another node with empty volumes. Scheduled backups then continue from those, and eventually replace the earlier backups"
             .formatted(String.join(", ", replicas));
     Confirmation.warnFirst(context, arguments, List.of(warning));
     return ForEachArgument.run(

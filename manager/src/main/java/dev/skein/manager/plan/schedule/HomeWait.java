@@ -59,17 +59,25 @@ record HomeWait(ClusterState state, Task task, VolumeLocator.Home home) {
       return " (the node violates the constraint '%s'); %s"
           .formatted(violated, home.exclusionAdvice(state, task.getSlot()));
     } else if (NodeRequirements.isDrained(node)
-        && !NodePaths.isPath(volume)
+        && canMoveInDrain()
         && !VolumeJobs.shelters(state, node, task)
         && !VolumeJobs.drainMoves(state, node, List.of(volume))) {
       return " (1 node not available for new tasks); \"skein node update --move-volumes %s\" moves the volume"
           .formatted(NodeNames.of(node));
-    } else if (NodePaths.isPath(volume)
-        && node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN) {
+    } else if (node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_DRAIN
+        && !canMoveInDrain()) {
       return " (1 node not available for new tasks); \"skein node update --availability active %s\" ends the drain, and %s"
           .formatted(NodeNames.of(node), abandon);
     }
     return null;
+  }
+
+  /// A drain moves no bind mount, and no volume that an existing service has yet to claim.
+  private boolean canMoveInDrain() {
+    return !NodePaths.isPath(volume())
+        && home.node().getVolumeClaimsList().stream()
+            .filter(claim -> claim.getVolume().equals(home.claim().getVolume()))
+            .anyMatch(claim -> VolumeClaimHolders.isInUse(state, claim));
   }
 
   /// The text is stored, so it gives the standby's age at a fixed time.

@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.placement;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.query.ObjectLookup;
@@ -65,10 +66,10 @@ public final class DataRequests {
   }
 
   /// Decides a request that only abandons data.
-  public static AdmissionResult abandon(ClusterState state, UpdateServiceRequest request)
-      throws Rejection {
+  public static AdmissionResult abandon(
+      ClusterState state, UpdateServiceRequest request, Instant now) throws Rejection {
     var service = ObjectLookup.service(state, request.getRef());
-    var abandoned = abandon(state, service, request.getAbandonSlotsList());
+    var abandoned = abandon(state, service, request.getAbandonSlotsList(), now);
     for (int slot : request.getAbandonSlotsList()) {
       if (!AbandonedVolumes.find(abandoned, slot).getPending()) {
         throw Rejection.precondition(
@@ -89,7 +90,8 @@ public final class DataRequests {
     }
     var changes = new ArrayList<>(update.changes());
     var service =
-        abandon(state, changes.getFirst().getUpdate().getService(), request.getAbandonSlotsList());
+        abandon(
+            state, changes.getFirst().getUpdate().getService(), request.getAbandonSlotsList(), now);
     changes.set(0, ChangeSets.update(service));
     var abandoned = new AdmissionResult(update.id(), changes, update.warnings());
     return request.getMoveVolumes()
@@ -98,14 +100,21 @@ public final class DataRequests {
   }
 
   /// Releases the slots from one node after the other, because data elsewhere would pin them next.
-  private static Service abandon(ClusterState state, Service service, List<Integer> slots) {
+  private static Service abandon(
+      ClusterState state, Service service, List<Integer> slots, Instant now) {
     var requirements = NodeRequirements.of(service);
     var changed = service;
+    // A repeated request renews the permission.
+    for (var abandoned : service.getAbandonedDataList()) {
+      if (abandoned.getPending() && slots.contains(abandoned.getSlot())) {
+        changed = AbandonedVolumes.without(changed, abandoned.getSlot());
+      }
+    }
     for (var isDone = slots.isEmpty(); !isDone; ) {
       var before = changed;
       for (var home : requirements.data(state, before).homes().entrySet()) {
         if (slots.contains(home.getKey())) {
-          changed = release(state, changed, home.getKey(), home.getValue().node().getId());
+          changed = release(state, changed, home.getKey(), home.getValue().node().getId(), now);
         }
       }
       isDone = changed.equals(before);
@@ -113,7 +122,8 @@ public final class DataRequests {
     return changed;
   }
 
-  private static Service release(ClusterState state, Service service, int slot, String nodeId) {
+  private static Service release(
+      ClusterState state, Service service, int slot, String nodeId, Instant now) {
     var abandoned = AbandonedVolumes.find(service, slot);
     var nodeIds = new TreeSet<>(abandoned.getNodeIdsList());
     nodeIds.removeIf(id -> VolumeClaimHolders.find(state, id) == null);
@@ -129,6 +139,7 @@ public final class DataRequests {
         AbandonedData.newBuilder()
             .setSlot(slot)
             .setPending(true)
+            .setSince(Times.timestamp(now))
             .addAllNodeIds(nodeIds)
             .addAllTaskIds(placed)
             .build());

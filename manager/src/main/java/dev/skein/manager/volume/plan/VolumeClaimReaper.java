@@ -6,12 +6,14 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.RecordedWait;
+import dev.skein.manager.volume.state.AbandonedVolumes;
 import dev.skein.manager.volume.state.DeletedVolumes;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.manager.volume.state.VolumeReferences;
+import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.Node;
@@ -33,9 +35,19 @@ public final class VolumeClaimReaper implements Planner {
   /// A node lists a volume that a move or a restore has brought within this time.
   static final Duration REPORT_DELAY_MAX = Duration.ofMinutes(1);
 
+  /// An unused `volume abandon` expires after this time. Otherwise, a brief outage months later
+  /// would start the replica without its data.
+  static final Duration ABANDON_WITHIN = Duration.ofHours(1);
+
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
+    for (var id : dirty.services()) {
+      var service = state.service(id);
+      if (service != null && service.getAbandonedDataCount() > 0) {
+        expireAbandonments(state, service, now, plan);
+      }
+    }
     // A claim may have lost its last user.
     var all =
         dirty.stacks()
@@ -54,6 +66,30 @@ public final class VolumeClaimReaper implements Planner {
       }
     }
     return plan.build();
+  }
+
+  private static void expireAbandonments(
+      ClusterState state, Service service, Instant now, Plan.Builder plan) {
+    var changed = service;
+    for (var abandoned : service.getAbandonedDataList()) {
+      if (!abandoned.getPending()) {
+        continue;
+      }
+      var end = new RecordedWait(Times.instant(abandoned.getSince()), ABANDON_WITHIN).end(now);
+      var isBeingUsed =
+          state.tasksOfSlot(service.getId(), abandoned.getSlot()).stream()
+              .filter(task -> !abandoned.getTaskIdsList().contains(task.getId()))
+              .anyMatch(TaskStates::isPlaced);
+      if (now.isBefore(end) || isBeingUsed) {
+        var next = now.isBefore(end) ? end : now.plus(REPORT_DELAY_MAX);
+        plan.wake(new DirtyKey.OfService(service.getId()), next);
+      } else {
+        changed = AbandonedVolumes.without(changed, abandoned.getSlot());
+      }
+    }
+    if (!changed.equals(service)) {
+      plan.update(changed);
+    }
   }
 
   private static void reap(ClusterState state, Node node, Instant now, Plan.Builder plan) {

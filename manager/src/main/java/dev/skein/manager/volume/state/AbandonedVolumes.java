@@ -46,6 +46,12 @@ public final class AbandonedVolumes {
     return service.toBuilder().clearAbandonedData().addAllAbandonedData(all).build();
   }
 
+  /// Returns the service without the slot's record.
+  public static Service without(Service service, int slot) {
+    var others = service.getAbandonedDataList().stream().filter(each -> each.getSlot() != slot);
+    return service.toBuilder().clearAbandonedData().addAllAbandonedData(others.toList()).build();
+  }
+
   /// Returns the service, with the stored records if it is only a spec without an id.
   static Service withStored(ClusterState state, Service service) {
     var stored =

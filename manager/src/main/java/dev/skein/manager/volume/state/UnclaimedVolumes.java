@@ -18,6 +18,8 @@ import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.VolumeClaim;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.SpecRevisions;
@@ -165,6 +167,7 @@ public final class UnclaimedVolumes {
 
   private List<Home> search(String source, String volume) {
     var used = new ArrayList<Home>();
+    var arrived = new ArrayList<Home>();
     var left = new ArrayList<Home>();
     for (var node : VolumeClaimHolders.of(state)) {
       var claims = node.getVolumeClaimsList().stream().filter(it -> covers(node, it, volume));
@@ -181,15 +184,29 @@ public final class UnclaimedVolumes {
             .filter(claim -> isFollowed(claim, hasData))
             .findFirst()
             .ifPresent(claim -> used.add(home(node, source, claim)));
+      } else if (!others.isEmpty() && hasArrived(node, volume)) {
+        // The lists of the job's nodes may still show the volume on its source.
+        arrived.add(home(node, source, others.getLast()));
       } else if (!others.isEmpty() && (hasData || !isListed(node, volume))) {
         left.add(home(node, source, others.getLast()));
       } else if (hasData && !isOfGlobalService(node, volume)) {
         left.add(home(node, source));
       }
     }
-    var found = used.isEmpty() ? left : used;
+    var found = !used.isEmpty() ? used : arrived.isEmpty() ? left : arrived;
     found.sort(Comparator.comparing((Home home) -> !takesTasks(home.node())));
     return found;
+  }
+
+  /// Whether a move has brought the volume to the node. Its claim ends if it is deleted there.
+  private boolean hasArrived(Node node, String volume) {
+    return state.objects(Kinds.VOLUME_JOB).values().stream()
+        .anyMatch(job ->
+            job.getTargetNodeId().equals(node.getId())
+                && job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE
+                && job.getPhase() != VolumeJobPhase.VOLUME_JOB_PHASE_FAILED
+                && !VolumeJobs.isBeforeSwitch(job)
+                && job.getVolumesList().contains(volume));
   }
 
   private boolean covers(Node node, VolumeClaim claim, String volume) {

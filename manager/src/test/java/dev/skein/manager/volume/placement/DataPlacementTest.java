@@ -24,6 +24,7 @@ import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.Kinds;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -249,6 +250,26 @@ class DataPlacementTest {
   }
 
   @Test
+  void anUnusedAbandonmentExpires() throws Rejection {
+    abandon(1);
+    world.work().changeLeader().passWorking(Duration.ofMinutes(61));
+
+    world.nodeState("z", NodeState.NODE_STATE_DOWN);
+    assertThat(node()).isEmpty();
+  }
+
+  @Test
+  void repeatingAnAbandonmentRenewsIt() throws Rejection {
+    for (var i = 0; i < 2; i++) {
+      abandon(1);
+      world.work().passWorking(Duration.ofMinutes(50));
+    }
+
+    world.nodeState("z", NodeState.NODE_STATE_DOWN);
+    assertThat(node()).isEqualTo("a");
+  }
+
+  @Test
   void aReplicaWithoutDataHasNothingToAbandon() {
     assertThatThrownBy(() -> abandon(2)).hasMessageContaining("db.2 has no data");
   }
@@ -309,6 +330,40 @@ class DataPlacementTest {
         .hasMessageContaining("--move-volumes");
     assertThatThrownBy(() -> update(back.putLabels("skein.abandon-data", "db.1")))
         .hasMessageContaining("slot numbers");
+  }
+
+  /// Removes `db`, whose volume node `z` has reported.
+  private void removeDb() {
+    for (var name : List.of("a", "z")) {
+      world.node(
+          name,
+          node -> {
+            var volumes = node.getDescriptionBuilder().getVolumesBuilder();
+            volumes.addAllWithData(name.equals("z") ? List.of("data") : List.of());
+            return node;
+          });
+    }
+    world.removeService("db").work();
+  }
+
+  @Test
+  void aRenamedServiceFollowsAMoveThatTheNodesHaveNotReportedYet() throws Rejection {
+    removeDb();
+    var draft = VolumeWorld.draft("move", VolumeJobType.VOLUME_JOB_TYPE_MOVE, "a");
+    VolumeWorld.begin(world, draft, "z", "data");
+    completeMove();
+
+    world.create(VolumeWorld.stateful("renamed", "data")).work();
+    assertThat(world.slot("renamed", 1).getNodeId()).isEqualTo("a");
+  }
+
+  @Test
+  void aRenamedServiceOnADrainedNodeNamesACommandThatEndsItsWait() {
+    removeDb();
+    world.drain("z").create(VolumeWorld.stateful("renamed", "data")).work();
+
+    assertThat(world.slot("renamed", 1).getStatus().getErr())
+        .contains("\"skein node update --availability active z\"");
   }
 
   private void makeEphemeral(String name) {

@@ -11,6 +11,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.StoredVolume;
 import dev.skein.proto.v1.VolumeQuestion;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import dev.skein.state.Owners;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -111,6 +112,11 @@ final class RemovedStackVolumes {
       return false;
     }
     var isUnused = VolumeReferences.of(state, node, List.of(name)).getUsersCount() == 0;
+    var record = state.objects(Kinds.OWNERSHIP).get(Owners.VOLUME + name);
+    if (record != null && record.getExternal()) {
+      warnings.add("volume %s stays, because the stack has declared it external".formatted(name));
+      return false;
+    }
     if (volume.getStack().equals(stack) || isOwnAnonymous(volume)) {
       if (!isUnused) {
         warnings.add("volume %s stays, because a service or a job refers to it".formatted(name));

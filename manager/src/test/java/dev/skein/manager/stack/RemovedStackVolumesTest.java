@@ -3,17 +3,20 @@ package dev.skein.manager.stack;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.VolumeAnswer;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -67,6 +70,32 @@ class RemovedStackVolumesTest extends StackWorld {
     assertThat(disk).isEqualTo(others);
     assertThat(warnings).anyMatch(text -> text.contains("skein volume rm --node a " + ofAnother));
     assertThat(warnings).anyMatch(text -> text.contains("shop_lent stays"));
+  }
+
+  @Test
+  void aVolumeThatTheStackHasCreatedAndLaterDeclaredExternalStays() throws Exception {
+    spec("db").getTaskTemplateBuilder().setRuntime("container");
+    container("db").setImage("app");
+    for (var name : List.of("shop_data", "shop_precious")) {
+      var mount = container("db").addMountsBuilder().setType(MountType.MOUNT_TYPE_VOLUME);
+      mount.setSource(name).setTarget("/" + name);
+      mount.getVolumeOptionsBuilder().putLabels(Stacks.LABEL, "shop");
+      disk.put(name, "shop");
+    }
+    world.node(
+        "a",
+        node -> {
+          node.getDescriptionBuilder().getVolumesBuilder().addAllWithData(disk.keySet());
+          return node;
+        });
+    deployed();
+    container("db").getMountsBuilder(1).clearVolumeOptions();
+    deployed();
+    commit(admission().remove(world.state(), "shop", false));
+    world.passWorking(Duration.ofSeconds(30));
+
+    assertThat(remove().getWarningsList()).singleElement().asString().contains("external");
+    assertThat(disk).containsOnlyKeys("shop_precious");
   }
 
   @Test

@@ -2,9 +2,11 @@ package dev.skein.manager.access.owner;
 
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.task.TaskImages;
 import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Ownership;
 import dev.skein.proto.v1.Principal;
@@ -123,6 +125,10 @@ public final class OwnerRecords {
         var mounting =
             isMigration ? uses.stacksEverMounting(name, owners) : uses.stacksMounting(name);
         decideVolume(record, name, Owners.fitting(name, mounting), isAmong(name, granted));
+      }
+      if (record.getStacksList().stream().anyMatch(stack -> uses.isExternal(name, stack))
+          && FeatureLevels.level(state.cluster()) >= Feature.FEATURE_SAFE_DEFAULTS_VALUE) {
+        record.setExternal(true);
       }
       var holders =
           Stream.concat(

@@ -4,6 +4,7 @@ import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.Mounts;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
@@ -11,6 +12,7 @@ import dev.skein.state.Owners;
 import dev.skein.state.SpecRevisions;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -23,10 +25,19 @@ public final class VolumeUses {
   private final Map<String, Set<String>> nodes = new HashMap<>();
   private final Map<VolumeName, Set<String>> templates = new HashMap<>();
 
+  private final Map<String, Set<VolumeName>> externalByStack = new HashMap<>();
+
   public VolumeUses(ClusterState state) {
     for (var service : state.services().values()) {
       var stack = Stacks.owner(Kinds.SERVICE, service);
       mounted(state, service).forEach(name -> add(stacks, name, stack));
+      // The mounts of a stack's own volumes have its label.
+      service.getSpec().getTaskTemplate().getContainerSpec().getMountsList().stream()
+          .filter(mount ->
+              mount.getType() == MountType.MOUNT_TYPE_VOLUME && !mount.getSource().isEmpty())
+          .filter(mount -> !mount.getVolumeOptions().containsLabels(Stacks.LABEL))
+          .map(mount -> VolumeName.of(service.getSpec(), mount.getSource()))
+          .forEach(name -> externalByStack.computeIfAbsent(stack, _ -> new HashSet<>()).add(name));
       VolumeName.in(service.getSpec()).stream()
           .filter(VolumeName::isOpen)
           .forEach(name -> templates.computeIfAbsent(name, _ -> new TreeSet<>()).add(stack));
@@ -65,6 +76,12 @@ public final class VolumeUses {
     var names = new TreeSet<>(stacks.keySet());
     names.addAll(nodes.keySet());
     return names;
+  }
+
+  /// Whether the stack mounts the volume as an external one.
+  boolean isExternal(String name, String stack) {
+    return externalByStack.getOrDefault(stack, Set.of()).stream()
+        .anyMatch(each -> each.covers(new VolumeName(name, false)));
   }
 
   Set<String> stacksMounting(String name) {

@@ -322,6 +322,13 @@ public final class SchedulePlanner implements Planner {
       if (home == null || isHeld(task, home.node().getId())) {
         return;
       }
+      if (!task.getMovedFrom().isEmpty()
+          && !task.getNodeId().isEmpty()
+          && !task.getNodeId().equals(home.node().getId())) {
+        // The replica's data was reported only after its move had begun, so the move ends.
+        plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+        return;
+      }
       var wait = new HomeWait(state, task, home);
       var obstacle = wait.obstacle(requirementsOn(home.node(), task));
       if (obstacle != null) {

@@ -12,8 +12,10 @@ import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateOrder;
+import dev.skein.state.ChangeSets;
 import dev.skein.state.IdSource;
 import java.util.Random;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -62,6 +64,16 @@ final class SuccessorsTest {
     var successor = successors.create(reason, web, restarted);
     assertThat(successor.getSpecVersion()).isEqualTo(revision);
     assertThat(successor.getRestarts()).isEqualTo(restarts);
+  }
+
+  @Test
+  void aMoveEndsIfTheReplicaTurnsOutToHaveDataOnItsNode() {
+    var old = world.create(VolumeWorld.stateful("db", "data")).work().slot("db", 1);
+    var other = old.getNodeId().equals("a") ? "b" : "a";
+
+    world.change(ChangeSets.create(successors().move(old, other).build()));
+
+    assertThat(world.work().slot("db", 1).getId()).isEqualTo(old.getId());
   }
 
   private void assertOrder(Reason reason, ServiceSpec.Builder spec, Order expected) {

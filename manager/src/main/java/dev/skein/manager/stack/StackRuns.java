@@ -11,9 +11,11 @@ import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.state.StartFirstWriters;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.node.NodeStates;
@@ -33,6 +35,7 @@ import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.RenewRunRequest;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.RunStatus;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackService;
@@ -100,6 +103,11 @@ public final class StackRuns {
         CreateServiceRequest.newBuilder()
             .setSpec(oneOff(state, spec, request, id))
             .setRegistryAuth(logins.getOrDefault(host, RegistryAuth.getDefaultInstance()));
+    if (deployed != null
+        && !request.getReplacesEntrypoint()
+        && request.getOverrides().getArgsCount() == 0) {
+      requireNoSingleWriter(state, deployed);
+    }
     var admitted = trial.check(new Mutation.CreateService(creation.build(), id, now));
     var run = admitted.changes().getFirst().getCreate().getService().toBuilder();
     run.getOneOffBuilder().setService(name).setExpiresAt(Times.timestamp(now.plus(LEASE)));
@@ -108,6 +116,20 @@ public final class StackRuns {
             .create(run.build(), Slot.numbered(id, 1), 1, TaskState.TASK_STATE_READY, now);
     trial.apply(List.of(ChangeSets.create(run.build()), ChangeSets.create(task.build())));
     return new AdmissionResult(id, trial.changes(), admitted.warnings());
+  }
+
+  /// With the service's own command, a run would be a second server on the same files.
+  private static void requireNoSingleWriter(ClusterState state, Service deployed) throws Rejection {
+    var mounts = StartFirstWriters.findSingleWriterMounts(state, deployed.getSpec());
+    if (!mounts.isEmpty()
+        && !JobRuns.isJob(deployed)
+        && state.tasksOfService(deployed.getId()).stream().anyMatch(TaskStates::isLive)) {
+      throw Rejection.precondition(
+          "%1$s is running and is the only writer of the %2$s, so a run of its own command would be"
+              + " a second one: name another command, use \"skein stack exec\", or first run"
+              + " \"skein service stop %1$s\"",
+          deployed.getSpec().getName(), mounts.getFirst().describe());
+    }
   }
 
   /// The service as a deployment would define it, with the networks and files that it needs.

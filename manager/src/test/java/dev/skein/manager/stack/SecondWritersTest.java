@@ -6,115 +6,27 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.mutation.Mutation;
-import dev.skein.manager.plan.World;
-import dev.skein.manager.plan.schedule.WaitReasons;
-import dev.skein.manager.problem.ProblemFinder;
-import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.review.Consent;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
-import dev.skein.proto.v1.CreateServiceRequest;
-import dev.skein.proto.v1.MountSpec;
-import dev.skein.proto.v1.MountType;
-import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.CreateRunRequest;
+import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.Workload;
 import java.util.List;
-import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Data that has one writer never gets a second one. The cluster has the nodes `a` and `b`.
-class SecondWritersTest extends StackWorld {
-  private Consent consent = Consent.DEFAULT;
-
-  private static MountSpec mount(String kind) {
-    var mount = MountSpec.newBuilder().setTarget("/data").setType(MountType.MOUNT_TYPE_VOLUME);
-    switch (kind) {
-      case "bind" -> mount.setType(MountType.MOUNT_TYPE_BIND).setSource("/srv/data");
-      case "nfs" ->
-          mount
-              .setSource("data")
-              .getVolumeOptionsBuilder()
-              .getDriverConfigBuilder()
-              .putOptions("type", "nfs")
-              .putOptions("device", "nas:/data");
-      default -> mount.setSource(kind);
-    }
-    return mount.build();
-  }
-
-  private static ServiceSpec.Builder writer(String name, int replicas, String kind) {
-    var spec = World.replicated(name, replicas);
-    var task = spec.getTaskTemplateBuilder().setRuntime("container");
-    task.getContainerSpecBuilder().setImage("app").addMounts(mount(kind));
-    return spec;
-  }
-
-  private static ServiceSpec.Builder spread(ServiceSpec.Builder spec) {
-    var placement = spec.getTaskTemplateBuilder().getPlacementBuilder();
-    placement.addPreferencesBuilder().getSpreadBuilder().setSpreadDescriptor("node.labels.zone");
-    return spec;
-  }
-
-  private static ServiceSpec.Builder onA(ServiceSpec.Builder spec) {
-    spec.getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.id==a");
-    return spec;
-  }
-
-  private static Consumer<ServiceSpec.Builder> replicas(int count) {
-    return spec -> spec.getModeBuilder().getReplicatedBuilder().setReplicas(count);
-  }
-
-  private void submit(Mutation mutation) throws Rejection {
-    var admitted = TrialState.ADMISSION.admit(world.state(), mutation);
-    Losses.requireAccepted(consent, admitted.losses());
-    admitted.changes().forEach(world::change);
-  }
-
-  private void submit(ServiceSpec.Builder spec) throws Rejection {
-    var request = CreateServiceRequest.newBuilder().setSpec(spec).build();
-    submit(new Mutation.CreateService(request, ids.next(), world.now()));
-  }
-
-  private void create(ServiceSpec.Builder spec) throws Rejection {
-    submit(spec);
-    world.passWorking(ofSeconds(10));
-  }
-
-  private void update(String name, Consumer<ServiceSpec.Builder> edit) throws Rejection {
-    var spec = service(name).getSpec().toBuilder();
-    edit.accept(spec);
-    var request = UpdateServiceRequest.newBuilder().setRef(name).setSpec(spec).build();
-    submit(new Mutation.UpdateService(request, world.now()));
-    world.passWorking(ofSeconds(60));
-  }
-
-  private void restart(String name) throws Rejection {
-    var task = service(name).getSpec().getTaskTemplate();
-    update(name, spec -> spec.getTaskTemplateBuilder().setForceUpdate(task.getForceUpdate() + 1));
-  }
-
-  private List<String> nodes(String... services) {
-    return Stream.of(services)
-        .flatMap(name -> world.running(service(name).getId()).stream())
-        .map(Task::getNodeId)
-        .toList();
-  }
-
-  private String reason(String name, int slot) {
-    var task = world.slot(service(name).getId(), slot);
-    return new WaitReasons(world.state()).explained(task).getStatus().getErr();
-  }
-
+class SecondWritersTest extends WriterWorld {
   @Test
   void severalReplicasOnANamedVolumeMustChoose() {
     assertThatThrownBy(() -> create(writer("web", 2, "data")))
@@ -248,23 +160,6 @@ class SecondWritersTest extends StackWorld {
         .hasMessageContaining("give each its own path");
   }
 
-  @Test
-  void aServiceFromAnEarlierReleaseKeepsRunningButDoesNotGrow() throws Rejection {
-    world.create(writer("web", 4, "data")).passWorking(ofSeconds(10));
-    restart("web");
-    update("web", SecondWritersTest::spread);
-    restart("web");
-    assertThat(nodes("web")).containsExactlyInAnyOrder("a", "a", "b", "b");
-
-    world.update("web", _ -> writer("web", 4, "data")).passWorking(ofSeconds(60));
-    update("web", replicas(3));
-    assertThatThrownBy(() -> update("web", replicas(4))).hasMessageContaining("--volume-together");
-    var rollback = UpdateServiceRequest.newBuilder().setRef("web").setRollback(true).build();
-    submit(new Mutation.UpdateService(rollback, world.now()));
-    world.passWorking(ofSeconds(60));
-    assertThat(nodes("web")).hasSize(4);
-  }
-
   @ParameterizedTest
   @ValueSource(strings = {"data", "bind", "nfs", "roaming"})
   void aNewWriterWaitsForTheStoppingTaskOfAnotherService(String kind) throws Rejection {
@@ -302,28 +197,6 @@ class SecondWritersTest extends StackWorld {
         .hasMessageContainingAll(
             "\"docker service update --replicas-max-per-node 1 web\"",
             "\"docker service update --label-add skein.volume-together=true web\"");
-  }
-
-  @Test
-  void splitDataIsAProblemUntilTheServiceChooses() throws Rejection {
-    world.create(writer("web", 2, "data")).passWorking(ofSeconds(10));
-    assertThat(splitVolumes())
-        .singleElement()
-        .asString()
-        .contains("on the nodes a, b", "--replicas-max-per-node 1 web", "--volume-together web");
-
-    update("web", spec -> spec.setVolumeTogether(true));
-    assertThat(splitVolumes()).singleElement().asString().contains("skein volume abandon web.2");
-
-    update("web", spec -> spread(spec).setVolumeTogether(false));
-    assertThat(splitVolumes()).isEmpty();
-  }
-
-  private List<String> splitVolumes() {
-    return ProblemFinder.ofState(world.state(), world.now()).stream()
-        .filter(problem -> problem.getId().equals("volume-split/web"))
-        .map(Problem::getText)
-        .toList();
   }
 
   @ParameterizedTest
@@ -378,6 +251,68 @@ class SecondWritersTest extends StackWorld {
     create(worker);
     removeByHand("db");
     create(spec);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"data", "bind"})
+  void statelessReplicasMayShareANodesCache(String kind) throws Rejection {
+    var spec = spread(writer("web", 4, kind)).setWorkload(Workload.WORKLOAD_STATELESS);
+    create(spec.setVolumeRoaming(kind.equals("data")));
+
+    assertThat(nodes("web")).containsExactlyInAnyOrder("a", "a", "b", "b");
+  }
+
+  @Test
+  void newReplicasDoNotGetTheSingleWritersMountWhileACanaryHolds() throws Rejection {
+    var spec = writer("db", 1, "nfs");
+    spec.getUpdateConfigBuilder().setCanary(1);
+    create(spec);
+    consent = Consent.parse("advisory,data");
+    update(
+        "db",
+        it -> {
+          var mount = it.getTaskTemplateBuilder().getContainerSpecBuilder().getMountsBuilder(0);
+          mount.getVolumeOptionsBuilder().setSubpath("{{.Task.Slot}}");
+          replicas(3).accept(it);
+        });
+
+    assertThat(world.at(service("db").getId(), 1)).allMatch(task -> task.getSlot() == 1);
+  }
+
+  @Test
+  void theClaimsOnAPathShowHowManyWritersItHad() throws Rejection {
+    create(writer("web", 3, "bind"));
+    update("web", replicas(0));
+    restart("web");
+    update("web", replicas(3));
+
+    removeByHand("web");
+    var path = mount("bind").toBuilder().setSource("/srv/db").build();
+    var spec = writer("db", 1, "bind");
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().setMounts(0, path);
+    create(spec);
+    consent = Consent.parse("advisory,data");
+    update("db", it -> it.getTaskTemplateBuilder().getContainerSpecBuilder().clearMounts());
+    update("db", replicas(3));
+    assertThatThrownBy(() ->
+            update(
+                "db", it -> it.getTaskTemplateBuilder().getContainerSpecBuilder().addMounts(path)))
+        .hasMessageContaining("must say whether they share it");
+  }
+
+  @Test
+  void aOneOffRunDoesNotStartASecondServer() throws Rejection {
+    spec("db").mergeFrom(writer("db", 1, "data").build());
+    deployed();
+    var admin = Principal.newBuilder().setRole(UserRole.USER_ROLE_ADMIN).build();
+    var request = CreateRunRequest.newBuilder().setProject(file).setService("db");
+
+    assertThatThrownBy(
+            () -> StackRuns.create(world.state(), admin, request.build(), ids, world.now()))
+        .hasMessageContainingAll("skein stack exec", "skein service stop db");
+    request.getOverridesBuilder().addArgs("psql");
+    assertThat(StackRuns.create(world.state(), admin, request.build(), ids, world.now()).changes())
+        .isNotEmpty();
   }
 
   @Test

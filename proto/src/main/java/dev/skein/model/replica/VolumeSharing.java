@@ -32,14 +32,14 @@ public enum VolumeSharing {
     if (isTogether(spec)) {
       return SHARED;
     }
-    if (!isShare && (spreads(spec) || Mode.of(spec).isPerNode() || mount.isPerNode())) {
-      return PER_NODE;
-    }
     // Stateless replicas tolerate other writers, but that doesn't say where a named volume belongs.
     var isLocalVolume = mount.storage() == DataMount.Storage.NODE_VOLUME && !isShare;
-    return spec.getWorkload() == Workload.WORKLOAD_STATELESS
-            && (!isLocalVolume || spec.getVolumeRoaming())
-        ? SHARED
+    if (spec.getWorkload() == Workload.WORKLOAD_STATELESS
+        && (!isLocalVolume || spec.getVolumeRoaming())) {
+      return SHARED;
+    }
+    return !isShare && (spreads(spec) || Mode.of(spec).isPerNode() || mount.isPerNode())
+        ? PER_NODE
         : UNDECLARED;
   }
 

@@ -1,6 +1,8 @@
 package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.service.state.Slot;
+import dev.skein.manager.service.state.SlotData;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.AbandonedVolumes;
 import dev.skein.manager.volume.state.Shares;
@@ -16,6 +18,7 @@ import dev.skein.proto.v1.StackDefinition;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import dev.skein.state.SpecRevisions;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -106,10 +109,30 @@ public final class SharedVolumeAffinity {
   @Nullable Choice choice(Task task, ClusterOccupancy occupancy) {
     var choice = choice(ClusterOccupancy.group(task), occupancy);
     var service = state.service(task.getServiceId());
+    if (choice != null && service != null && leavesUnpinnedData(choice, service, task, occupancy)) {
+      return null;
+    }
     var specs = service == null ? null : members.get(Stacks.owner(Kinds.SERVICE, service));
     return choice != null || service == null || specs == null
         ? choice
         : NamespaceAffinity.nodesFor(state, service, task.getSlot(), specs);
+  }
+
+  /// During an upgrade, a path doesn't pin its replica yet. Replicas that an earlier release has
+  /// spread must not gather on one node's directory then.
+  private boolean leavesUnpinnedData(
+      Choice choice, Service service, Task task, ClusterOccupancy occupancy) {
+    var paths = NodePaths.of(occupancy.requirementsOf(task, state).task()).keySet();
+    if (paths.isEmpty() || Stacks.isInProject(state, service)) {
+      return false;
+    }
+    return Stream.concat(Stream.of(task), occupancy.tasks(ClusterOccupancy.group(task)))
+        .flatMap(each -> Slot.of(each).tasks(state).stream())
+        .filter(old ->
+            NodePaths.of(SpecRevisions.template(service, old.getSpecVersion())).keySet().stream()
+                .anyMatch(paths::contains))
+        .flatMap(old -> Stream.ofNullable(state.node(SlotData.nodeOf(old))))
+        .anyMatch(node -> choice.excludes(node) && !Shares.areReportedBy(state, node));
   }
 
   /// The first task decides for all the services, so it needs a node that suits as many as

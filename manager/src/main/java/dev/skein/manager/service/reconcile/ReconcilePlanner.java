@@ -17,10 +17,12 @@ import dev.skein.manager.service.successor.Successors.Reason;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.DataMount;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.state.ClusterState;
+import dev.skein.state.SpecRevisions;
 import java.time.Instant;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -245,7 +247,14 @@ public final class ReconcilePlanner implements Planner {
           }
         }
       }
-      return older == 0 ? service.getSpecVersion() : older;
+      return older == 0 || writesElsewhere(service, older) ? service.getSpecVersion() : older;
+    }
+
+    /// Admission has allowed more writers only for the mounts of the current spec.
+    private static boolean writesElsewhere(Service service, long specVersion) {
+      var current = DataMount.written(service.getSpec().getTaskTemplate());
+      return DataMount.written(SpecRevisions.template(service, specVersion)).stream()
+          .anyMatch(mount -> !mount.isPerSlot() && current.stream().noneMatch(mount::isSameAs));
     }
 
     private void reconcileJob(Service job) {

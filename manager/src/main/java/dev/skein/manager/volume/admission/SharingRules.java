@@ -72,15 +72,17 @@ public final class SharingRules {
       ClusterState state, ServiceSpec spec, DataMount mount, boolean isShare) {
     return isShare
         || ((mount.storage() != DataMount.Storage.NODE_VOLUME || spec.getVolumeRoaming())
-            && !hadSingleWriter(state, mount));
+            && !hadSingleWriter(state, spec, mount));
   }
 
-  /// Removing a service and creating it with more replicas scales it up too.
-  private static boolean hadSingleWriter(ClusterState state, DataMount mount) {
+  /// Removing the service or the mount, and adding it again with more replicas, is scaling up too.
+  private static boolean hadSingleWriter(ClusterState state, ServiceSpec spec, DataMount mount) {
     return VolumeClaimHolders.of(state).stream()
             .flatMap(node -> node.getVolumeClaimsList().stream())
             .filter(claim -> claim.getVolume().equals(mount.source()))
-            .filter(claim -> state.serviceByName(claim.getService()) == null)
+            .filter(claim ->
+                claim.getService().equals(spec.getName())
+                    || state.serviceByName(claim.getService()) == null)
             .mapToInt(VolumeClaim::getSlotsCount)
             .sum()
         == 1;
@@ -94,11 +96,21 @@ public final class SharingRules {
     var slots = VolumeSharing.maxSlots(was);
     var grows = VolumeSharing.maxSlots(spec) > slots;
     return switch (VolumeSharing.of(was, mount, Shares.isShare(state, was, mount))) {
-      case UNDECLARED -> grows && (slots < 2 || isAmbiguous);
+      case UNDECLARED ->
+          grows && (isAmbiguous || (slots < 2 && !isIdleAfterSharing(state, was, mount)));
       case SHARED -> isAmbiguous || slots < 2;
       // --volume-roaming turns a path into a share, and must remain a way out of an outage.
       case PER_SLOT, PER_NODE -> !isShare || grows;
     };
+  }
+
+  /// Later updates of a service at zero replicas replace its previous spec, but not its claims.
+  private static boolean isIdleAfterSharing(ClusterState state, ServiceSpec spec, DataMount mount) {
+    return VolumeSharing.maxSlots(spec) == 0
+        && VolumeClaimHolders.of(state, spec.getName()).stream()
+            .flatMap(node -> node.getVolumeClaimsList().stream())
+            .filter(claim -> claim.getService().equals(spec.getName()))
+            .anyMatch(it -> it.getVolume().equals(mount.source()) && it.getSlotsCount() > 1);
   }
 
   /// A service that was scaled to zero may return to the replicas that it had.

@@ -72,9 +72,14 @@ public final class SplitVolumes {
     var first = homes.firstEntry().getValue();
     homes.values().removeIf(first::equals);
     var repair =
-        ("They are declared to share it. Copy the files that you need to node %s with \"skein cp"
-                + " --node\", and then run \"skein volume abandon %s.%d\".")
-            .formatted(NodeNames.of(first), spec.getName(), homes.firstKey());
+        ("They are declared to share it. Run \"skein volume abandon %1$s.%2$d\" and \"skein service"
+                + " update --force %1$s\", which restarts that replica on node %3$s. Its files stay"
+                + " on node %4$s: copy those that you need with \"skein cp --node %4$s\".")
+            .formatted(
+                spec.getName(),
+                homes.firstKey(),
+                NodeNames.of(first),
+                NodeNames.of(homes.firstEntry().getValue()));
     return Optional.of(problem(service, split, repair));
   }
 
@@ -87,12 +92,18 @@ public final class SplitVolumes {
       node.getVolumeClaimsList().stream()
           .filter(it -> it.getService().equals(name) && it.getVolume().equals(mount.source()))
           .flatMap(claim -> claim.getSlotsList().stream())
-          .filter(slot ->
-              state.tasksOfSlot(service.getId(), slot).stream().anyMatch(TaskStates::isLive))
-          .filter(slot -> !AbandonedVolumes.isReleased(service, slot, node))
+          .filter(slot -> usesNode(state, service, slot, node))
           .forEach(slot -> homes.put(slot, node));
     }
     return homes;
+  }
+
+  /// A replica writes to an abandoned volume until it is restarted.
+  private static boolean usesNode(ClusterState state, Service service, int slot, Node node) {
+    var isReleased = AbandonedVolumes.isReleased(service, slot, node);
+    return state.tasksOfSlot(service.getId(), slot).stream()
+        .filter(TaskStates::isLive)
+        .anyMatch(task -> !isReleased || task.getNodeId().equals(node.getId()));
   }
 
   private static Problem problem(Service service, String cause, String repair) {

@@ -27,7 +27,7 @@ import java.util.stream.Stream;
 
 /// Bugs of the planners that only the seeds of [SmallCluster] show. Each must fail its own check.
 enum SchedulingMutation {
-  A_REPLICA_LEAVES_ITS_BIND_MOUNT("is moved away from its local data", 761, Option.BINDS),
+  A_REPLICA_LEAVES_ITS_BIND_MOUNT("is moved away from its local data", 775, Option.BINDS),
   AN_UPDATE_STOPS_A_TASK_WHOSE_SUCCESSOR_DOES_NOT_FIT(
       "without a place for its successor", 722, Option.RESERVATIONS),
   A_PENDING_SLOT_BLOCKS_AN_UPDATE("is not updated", 701, Option.RESERVATIONS),
@@ -74,7 +74,11 @@ enum SchedulingMutation {
   private Planner mutated(Planner real) {
     return switch (this) {
       case A_REPLICA_LEAVES_ITS_BIND_MOUNT ->
-          real instanceof SickNodePlanner ? seeing(real, SchedulingMutation::noMounts) : real;
+          switch (real) {
+            case SickNodePlanner _ -> seeing(real, SchedulingMutation::noMounts);
+            case SchedulePlanner _ -> endingNoMove(real);
+            default -> real;
+          };
       case AN_UPDATE_STOPS_A_TASK_WHOSE_SUCCESSOR_DOES_NOT_FIT ->
           real instanceof UpdatePlanner ? seeing(real, SchedulingMutation::hugeNodes) : real;
       case A_PENDING_SLOT_BLOCKS_AN_UPDATE ->
@@ -93,6 +97,15 @@ enum SchedulingMutation {
               : real;
       case A_REVOKED_LEASE_IS_FREE_AT_ONCE ->
           real instanceof SingletonLeasePlanner ? withoutRevokedLeases(real) : real;
+    };
+  }
+
+  /// The scheduler would otherwise end a move away from the data before an oracle sees it.
+  private static Planner endingNoMove(Planner real) {
+    return (state, dirty, now) -> {
+      var plan = real.plan(state, dirty, now);
+      var changes = plan.changes().stream().filter(change -> !change.hasTaskDesired()).toList();
+      return new Plan(changes, plan.wakes());
     };
   }
 

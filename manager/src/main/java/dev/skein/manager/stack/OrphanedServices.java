@@ -38,6 +38,7 @@ final class OrphanedServices {
     var source = handedOver(state, orphan, wanted);
     var mayWrite =
         orphan.getSpec().hasSchedule()
+            || orphan.getStopped()
             || state.tasksOfService(orphan.getId()).stream().anyMatch(TaskStates::isLive);
     return source == null || !mayWrite
         ? null

@@ -68,6 +68,11 @@ record HomeWait(ClusterState state, Task task, VolumeLocator.Home home) {
         && !canMoveInDrain()) {
       return " (1 node not available for new tasks); \"skein node update --availability active %s\" ends the drain, and %s"
           .formatted(NodeNames.of(node), abandon);
+    } else if (node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_PAUSE
+        && !VolumeJobs.hasCreated(state, task, node.getId())
+        && !VolumeJobs.shelters(state, node, task)) {
+      return " (1 node not available for new tasks); \"skein node update --availability active %s\" ends the pause"
+          .formatted(NodeNames.of(node));
     }
     return null;
   }

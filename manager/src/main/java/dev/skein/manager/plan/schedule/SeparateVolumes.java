@@ -15,6 +15,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
+import dev.skein.state.SpecRevisions;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -70,7 +71,31 @@ final class SeparateVolumes {
       }
     }
     return ((hasOtherClaim && !hasOwnClaim) || others.keySet().stream().anyMatch(isOnNode))
-        && !continuesOn(node, task, hasOwnClaim);
+        && (!continuesOn(node, task, hasOwnClaim)
+            || (!hasOwnClaim && joinsOtherWriter(node, service, task, hasOtherClaim)));
+  }
+
+  /// Replicas can meet on a node while their spec has no such mount. Only the first to get the
+  /// mount may stay.
+  private boolean joinsOtherWriter(Node node, Service service, Task task, boolean hasOtherClaim) {
+    var sources = rivals.getOrDefault(ClusterOccupancy.group(task), Map.of()).get(service.getId());
+    Predicate<Task> writes =
+        each ->
+            sources != null
+                && DataMount.written(SpecRevisions.template(service, each.getSpecVersion())).stream()
+                    .anyMatch(mount -> sources.contains(mount.source()));
+    var hasWritten =
+        Slot.of(task).tasks(state).stream()
+            .anyMatch(old -> old.getNodeId().equals(node.getId()) && writes.test(old));
+    return !hasWritten
+        && (hasOtherClaim
+            || state.tasksOfService(service.getId()).stream()
+                .filter(other -> other.getSlot() != task.getSlot() && TaskStates.isLive(other))
+                .filter(other ->
+                    other.getNodeId().equals(node.getId())
+                        || (other.getHeldNodeId().equals(node.getId())
+                            && other.getSlot() < task.getSlot()))
+                .anyMatch(writes));
   }
 
   /// A successor takes its predecessor's place, which adds no writer. Replicas that have shared a

@@ -50,7 +50,9 @@ final class StoppingWriters {
     return occupancy.stopping().isEmpty()
         ? null
         : findWriters(task)
-            .filter(writer -> writer.reaches(nodeId) && blocks(writer, task))
+            .filter(writer ->
+                writer.reaches(nodeId) || (nodeId.isEmpty() && mayLeaveData(writer, task)))
+            .filter(writer -> blocks(writer, task))
             .findFirst()
             .map(this::describe)
             .orElse(null);
@@ -93,6 +95,14 @@ final class StoppingWriters {
         ? choice
         : new SharedVolumeAffinity.Choice(
             nodeIds, choice == null || choice.isSettled(), describe(cause));
+  }
+
+  /// A task that was removed before it reported its start has no claim yet, but may have written.
+  private static boolean mayLeaveData(Writer writer, Task task) {
+    return writer.task.getDesiredState() == TaskState.TASK_STATE_REMOVE
+        && writer.task.getSlot() == task.getSlot()
+        && !writer.task.hasRunningSince()
+        && !writer.task.getStatus().hasContainerStatus();
   }
 
   private static boolean blocks(Writer writer, Task task) {

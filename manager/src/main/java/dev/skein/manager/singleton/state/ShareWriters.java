@@ -118,20 +118,20 @@ public final class ShareWriters {
     }
     return lost().stream()
         .filter(each -> files.stream().anyMatch(it -> overlaps(it, each.writer)))
-        .filter(each -> succeeds(service, each.writer))
+        .filter(each -> succeeds(service, task, each.writer))
         .findFirst()
         .orElse(null);
   }
 
   /// Services that run side by side share the files on purpose. A new one may replace a removed
   /// one.
-  private boolean succeeds(Service service, LostWriter writer) {
+  private boolean succeeds(Service service, Task task, LostWriter writer) {
     if (writer.getService().equals(service.getSpec().getName())) {
       // A declared singleton waits for every lease of its name anyway.
       return !writer.getLeased() || !Singletons.isDeclared(service.getSpec());
     }
     return state.serviceByName(writer.getService()) == null
-        && state.tasksOfService(service.getId()).stream().noneMatch(Task::hasRunningSince);
+        && Slot.of(task).tasks(state).stream().noneMatch(Task::hasRunningSince);
   }
 
   private List<Lost> lost() {

@@ -83,8 +83,9 @@ public final class SharingRules {
             .filter(claim ->
                 claim.getService().equals(spec.getName())
                     || state.serviceByName(claim.getService()) == null)
-            .mapToInt(VolumeClaim::getSlotsCount)
-            .sum()
+            .flatMap(claim -> claim.getSlotsList().stream())
+            .distinct()
+            .count()
         == 1;
   }
 

@@ -11,6 +11,7 @@ import dev.skein.model.service.Mode;
 import dev.skein.model.stack.SharedVolumes;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.volume.DataMount;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -47,7 +48,8 @@ public final class UnclaimedVolumes {
   private final Map<String, List<Home>> holders = new HashMap<>();
 
   /// Prepares the search for the tasks of one revision, whose constraints `allowed` tests. They
-  /// choose among data that is not yet a replica's own, and never release a replica from its own.
+  /// choose among data that is not yet a replica's own, and never release a replica from its own or from
+  /// that of the removed service that it replaces.
   public UnclaimedVolumes(
       ClusterState state, Service service, TaskSpec spec, Predicate<Node> allowed) {
     this.state = state;
@@ -149,8 +151,12 @@ public final class UnclaimedVolumes {
       }
       for (var home : holders(source, slot)) {
         var isFree = isPerSlot || staysTogether || !taken.contains(home.node().getId());
-        var matches = home.claim().getSlotsList().contains(slot) && (isPerSlot || !staysTogether);
-        if (isFree && (matches || !matching) && !isAbandoned(slot, home.node())) {
+        var isOfSlot = home.claim().getSlotsList().contains(slot);
+        var matches = isOfSlot && (isPerSlot || !staysTogether);
+        if (isFree
+            && (matches || !matching)
+            && (isOfSlot || allowed.test(home.node()))
+            && !isAbandoned(slot, home.node())) {
           return home;
         }
       }
@@ -169,11 +175,19 @@ public final class UnclaimedVolumes {
     var used = new ArrayList<Home>();
     var arrived = new ArrayList<Home>();
     var left = new ArrayList<Home>();
+    var excluded = new ArrayList<Home>();
     for (var node : VolumeClaimHolders.of(state)) {
       var claims = node.getVolumeClaimsList().stream().filter(it -> covers(node, it, volume));
       var others = claims.filter(claim -> !claim.getService().equals(name)).toList();
       var hasData = withData(node).contains(volume);
-      if ((others.isEmpty() && !hasData) || !allowed.test(node)) {
+      if (others.isEmpty() && !hasData) {
+        continue;
+      } else if (!allowed.test(node)) {
+        if (hasData || !isListed(node, volume)) {
+          others.stream()
+              .filter(claim -> isInherited(claim, source))
+              .forEach(claim -> excluded.add(home(node, source, claim)));
+        }
         continue;
       }
       var inUse = others.stream().filter(claim -> user(claim) != null).toList();
@@ -195,7 +209,18 @@ public final class UnclaimedVolumes {
     }
     var found = !used.isEmpty() ? used : arrived.isEmpty() ? left : arrived;
     found.sort(Comparator.comparing((Home home) -> !takesTasks(home.node())));
+    // A constraint chooses among several copies, unless each copy belongs to another replica.
+    if (found.isEmpty() || (used.isEmpty() && SharedVolumes.spreads(service.getSpec()))) {
+      found.addAll(excluded);
+    }
     return found;
+  }
+
+  /// Whether the claim is that of a removed service whose place this one takes, as after a rename.
+  private boolean isInherited(VolumeClaim claim, String source) {
+    return claim.getVolume().equals(source)
+        && state.serviceByName(claim.getService()) == null
+        && DataMount.written(spec).stream().anyMatch(mount -> mount.source().equals(source));
   }
 
   /// Whether a move has brought the volume to the node. Its claim ends if it is deleted there.

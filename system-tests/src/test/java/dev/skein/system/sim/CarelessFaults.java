@@ -10,6 +10,7 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterBackup;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -173,11 +174,21 @@ final class CarelessFaults {
     }
   }
 
+  /// The planners need a moment to record where a task has started.
+  private boolean hasUnrecordedStart(Task task) {
+    return !task.getNodeId().isEmpty()
+        && cluster.worker(task.getNodeId()).isRunning(task.getId())
+        && (!task.hasRunningSince()
+            || Times.instant(task.getRunningSince()).plusMillis(100).isAfter(cluster.now()));
+  }
+
   /// Loses the first manager or all machines, and restores a backup file on a new machine. The file
   /// is up to date, because no cluster could know of data that is newer than its backup.
   private void restoreCluster() {
     var state = cluster.state();
-    if (leading == null || !VolumeJobs.unfinished(state).isEmpty()) {
+    if (leading == null
+        || !VolumeJobs.unfinished(state).isEmpty()
+        || state.tasks().values().stream().anyMatch(this::hasUnrecordedStart)) {
       return;
     }
     faults.clear();

@@ -256,7 +256,7 @@ final class CarelessOperator {
   private void removeLostNode() throws SimulatedApi.Refusal {
     for (var id : List.copyOf(cluster.state().nodes().keys())) {
       if (cluster.worker(id).hasLeft()) {
-        run("node rm --force " + id);
+        run("node rm " + id);
       }
     }
   }

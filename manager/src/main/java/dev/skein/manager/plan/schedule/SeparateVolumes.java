@@ -82,7 +82,8 @@ final class SeparateVolumes {
     Predicate<Task> writes =
         each ->
             sources != null
-                && DataMount.written(SpecRevisions.template(service, each.getSpecVersion())).stream()
+                && DataMount.written(SpecRevisions.template(service, each.getSpecVersion()))
+                    .stream()
                     .anyMatch(mount -> sources.contains(mount.source()));
     var hasWritten =
         Slot.of(task).tasks(state).stream()

@@ -13,7 +13,6 @@ import dev.skein.model.replica.VolumeSharing;
 import dev.skein.model.volume.DataMount;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
-import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
 import org.jspecify.annotations.Nullable;
 

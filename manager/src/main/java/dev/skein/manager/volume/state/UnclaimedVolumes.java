@@ -48,8 +48,8 @@ public final class UnclaimedVolumes {
   private final Map<String, List<Home>> holders = new HashMap<>();
 
   /// Prepares the search for the tasks of one revision, whose constraints `allowed` tests. They
-  /// choose among data that is not yet a replica's own, and never release a replica from its own or from
-  /// that of the removed service that it replaces.
+  /// choose among data that is not yet a replica's own, and never release a replica from its own or
+  /// from that of the removed service that it replaces.
   public UnclaimedVolumes(
       ClusterState state, Service service, TaskSpec spec, Predicate<Node> allowed) {
     this.state = state;

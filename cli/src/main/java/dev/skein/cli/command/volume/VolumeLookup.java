@@ -3,7 +3,6 @@ package dev.skein.cli.command.volume;
 import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
-import dev.skein.cli.format.Json;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
@@ -11,6 +10,7 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ForEachArgument;
 import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.ClusterVolumeList;
+import dev.skein.proto.v1.SystemInfo;
 import java.io.IOException;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -42,8 +42,8 @@ record VolumeLookup(CommandContext context, Arguments arguments, EngineClient cl
     } else if (arguments.has("node")) {
       return onNode(ForEachArgument.requireName(node), name);
     }
-    var info = client.object("/info");
-    if (!Json.flag(info, "Swarm.ControlAvailable")) {
+    var swarm = client.get("/info", SystemInfo.getDefaultInstance()).getSwarm();
+    if (!swarm.getControlAvailable()) {
       return local;
     }
     var found = list(name);
@@ -60,8 +60,7 @@ record VolumeLookup(CommandContext context, Arguments arguments, EngineClient cl
                   holders.stream().map(ClusterVolume::getNode).collect(Collectors.joining(", ")),
                   name));
     }
-    if (holders.isEmpty()
-        || holders.getFirst().getNodeId().equals(Json.text(info, "Swarm.NodeID"))) {
+    if (holders.isEmpty() || holders.getFirst().getNodeId().equals(swarm.getNodeId())) {
       return local;
     }
     var holder = holders.getFirst();

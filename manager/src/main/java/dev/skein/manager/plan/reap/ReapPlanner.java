@@ -132,9 +132,11 @@ public final class ReapPlanner implements Planner {
       }
     }
 
-    /// Managers are never removed: they count for the quorum until someone demotes them.
+    /// Managers are never removed: they count for the quorum until someone demotes them. Nor is a
+    /// node that may still write to a share, because its removal would start a second writer.
     private static boolean isEphemeral(Node node) {
       return node.getSpec().getEphemeral()
+          && node.getLostWritersCount() == 0
           && !node.hasManagerStatus()
           && node.getSpec().getRole() != NodeRole.NODE_ROLE_MANAGER;
     }

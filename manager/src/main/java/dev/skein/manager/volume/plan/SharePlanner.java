@@ -6,6 +6,7 @@ import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.volume.state.Shares;
 import dev.skein.model.volume.DataMount;
+import dev.skein.model.volume.NetworkMounts;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeShares;
 import dev.skein.proto.v1.Service;
@@ -16,6 +17,7 @@ import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 
@@ -36,12 +38,13 @@ public final class SharePlanner implements Planner {
       }
     }
     var nodes = new TreeSet<>(dirty.nodes());
+    var distinct = services.isEmpty() ? Set.<NodeShares>of() : Set.copyOf(reports.values());
     for (var id : services) {
       var service = state.service(id);
       if (service == null || (reports.isEmpty() && service.getSharesCount() == 0)) {
         continue;
       }
-      var shares = sharesOf(state, service);
+      var shares = sharesOf(state, service, distinct);
       if (!shares.equals(service.getSharesList())) {
         plan.update(service.toBuilder().clearShares().addAllShares(shares).build());
       } else if (!shares.isEmpty() && dirty.services().contains(id)) {
@@ -68,8 +71,13 @@ public final class SharePlanner implements Planner {
     return !report.equals(reports.put(nodeId, report));
   }
 
-  private static List<String> sharesOf(ClusterState state, Service service) {
+  /// @param reports the distinct ones, which are few, so that a local mount costs no scan of nodes
+  private static List<String> sharesOf(
+      ClusterState state, Service service, Set<NodeShares> reports) {
     return mountsOf(service)
+        .filter(mount ->
+            service.getSharesList().contains(mount.source())
+                || reports.stream().anyMatch(report -> NetworkMounts.contains(report, mount)))
         .filter(mount ->
             Shares.isReported(
                 state, service, mount, node -> NodeRequirements.of(service).constraintsHold(node)))

@@ -113,6 +113,16 @@ class LostWriterPlannerTest {
   }
 
   @Test
+  void anEphemeralNodeIsNotRemovedWhileItsTaskMayWrite() {
+    start(db());
+    world.node("a", node -> node.setSpec(node.getSpec().toBuilder().setEphemeral(true)));
+
+    loseA().passWorking(Duration.ofHours(1));
+
+    assertThat(runningOnB()).isEmpty();
+  }
+
+  @Test
   void theOldTaskContinuesWhenItsDaemonReturns() {
     var old = start(db());
     loseA().passWorking(LONG);

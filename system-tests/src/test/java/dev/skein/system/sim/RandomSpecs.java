@@ -481,7 +481,7 @@ final class RandomSpecs {
                 .setName("local")
                 .putOptions("type", "nfs")
                 .putOptions("o", "addr=192.0.2.1")
-                .putOptions("device", ":/" + spec.getName());
+                .putOptions("device", ":/" + name);
         default -> mount(spec, MountType.MOUNT_TYPE_VOLUME, name).setReadOnly(chance.in(6));
       }
     }

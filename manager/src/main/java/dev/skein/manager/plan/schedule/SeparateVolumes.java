@@ -156,6 +156,7 @@ final class SeparateVolumes {
         + (spec.hasAutoscale()
                 ? ", or run \"skein service autoscale %1$s --min %2$d --max %2$d\""
                 : ", or run \"skein service scale %s=%d\"")
-            .formatted(spec.getName(), placed);
+            .formatted(spec.getName(), placed)
+        + "; if it is only a cache, set --workload stateless, for a volume with --volume-roaming";
   }
 }

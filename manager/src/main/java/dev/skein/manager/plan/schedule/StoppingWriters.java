@@ -15,6 +15,7 @@ import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -24,19 +25,24 @@ import org.jspecify.annotations.Nullable;
 /// Makes a task wait while a stopping task may still write to its data, whichever service or slot
 /// that task belongs to. Covers the nodes that are up. Made for one state.
 final class StoppingWriters {
+  // Scopes of the index besides the id of a node.
+  private static final String ALL = "all";
+  private static final String SHARES = "shares";
+
   private final ClusterState state;
   private final ClusterOccupancy occupancy;
-  // By the files that they write to, and by their replica's name. Built on first use.
+  // By a scope and the files that they write to, and by their replica's name. Built on first use.
   private @Nullable NavigableMap<String, List<Writer>> index;
 
   /// @param mount null for the replica's anonymous volumes, which the spec may not list
-  /// @param isContinued whether its service has other tasks that write there, or will get them
+  /// @param blocksSiblings whether its own service allows no other writer there
+  /// @param blocksOthers whether its service is giving up the mount
   private record Writer(
-      Task task, Service service, @Nullable DataMount mount, boolean isShare, boolean isContinued) {
-    boolean reaches(String nodeId) {
-      return isShare || task.getNodeId().equals(nodeId);
-    }
-  }
+      Task task,
+      Service service,
+      @Nullable DataMount mount,
+      boolean blocksSiblings,
+      boolean blocksOthers) {}
 
   StoppingWriters(ClusterState state, ClusterOccupancy occupancy) {
     this.state = state;
@@ -49,9 +55,8 @@ final class StoppingWriters {
   @Nullable String reason(Task task, String nodeId) {
     return occupancy.stopping().isEmpty()
         ? null
-        : findWriters(task)
-            .filter(writer ->
-                writer.reaches(nodeId) || (nodeId.isEmpty() && mayLeaveData(writer, task)))
+        : Stream.of(SHARES, nodeId.isEmpty() ? slotScope(task) : nodeId)
+            .flatMap(scope -> findWriters(task, scope))
             .filter(writer -> blocks(writer, task))
             .findFirst()
             .map(this::describe)
@@ -65,7 +70,7 @@ final class StoppingWriters {
     return service != null
         && !occupancy.stopping().isEmpty()
         && index().getOrDefault(replicaKey(service, task), List.of()).stream()
-            .anyMatch(writer -> writer.reaches(nodeId) && blocks(writer, task));
+            .anyMatch(writer -> writer.task.getNodeId().equals(nodeId) && blocks(writer, task));
   }
 
   /// Returns the choice without the nodes on which one of the tasks would have to wait.
@@ -81,7 +86,7 @@ final class StoppingWriters {
     var blocking =
         tasks.stream()
             .limit(mounts.stream().anyMatch(DataMount::isPerSlot) ? tasks.size() : 2)
-            .flatMap(task -> findWriters(task).filter(writer -> blocks(writer, task)))
+            .flatMap(task -> findWriters(task, ALL).filter(writer -> blocks(writer, task)))
             .toList();
     if (blocking.isEmpty()) {
       return choice;
@@ -98,26 +103,20 @@ final class StoppingWriters {
   }
 
   /// A task that was removed before it reported its start has no claim yet, but may have written.
-  private static boolean mayLeaveData(Writer writer, Task task) {
-    return writer.task.getDesiredState() == TaskState.TASK_STATE_REMOVE
-        && writer.task.getSlot() == task.getSlot()
-        && !writer.task.hasRunningSince()
-        && !writer.task.getStatus().hasContainerStatus();
+  private static boolean mayLeaveData(Task task) {
+    return task.getDesiredState() == TaskState.TASK_STATE_REMOVE
+        && !task.hasRunningSince()
+        && !task.getStatus().hasContainerStatus();
   }
 
   private static boolean blocks(Writer writer, Task task) {
     if (!writer.task.getServiceId().equals(task.getServiceId())) {
-      return !writer.isContinued;
-    }
-    var spec = writer.service.getSpec();
-    var isShared =
-        writer.mount != null
-            && VolumeSharing.of(spec, writer.mount, writer.isShare).allowsSeveralWriters(spec);
-    if (!Slot.of(writer.task).equals(Slot.of(task))) {
-      return !isShared;
+      return writer.blocksOthers;
     }
     // A task that is only to be ready waits for its predecessor anyway, and may pull meanwhile.
-    return task.getDesiredState() == TaskState.TASK_STATE_RUNNING && !isShared;
+    return writer.blocksSiblings
+        && (task.getDesiredState() == TaskState.TASK_STATE_RUNNING
+            || !Slot.of(writer.task).equals(Slot.of(task)));
   }
 
   private String describe(Writer writer) {
@@ -131,13 +130,12 @@ final class StoppingWriters {
             writer.mount == null ? "same volumes" : writer.mount.describe());
   }
 
-  private Stream<Writer> findWriters(Task task) {
+  private Stream<Writer> findWriters(Task task, String scope) {
     var mounts = occupancy.requirementsOf(task, state).written();
     var service = mounts.isEmpty() ? null : state.service(task.getServiceId());
     return service == null
         ? Stream.empty()
-        : mounts.stream()
-            .flatMap(mount -> findWriters(WrittenFiles.of(service, mount, task.getSlot())));
+        : mounts.stream().flatMap(mount -> findWriters(filesKey(scope, service, mount, task)));
   }
 
   /// Finds the writers of a directory, of those above it and of those below it.
@@ -162,20 +160,43 @@ final class StoppingWriters {
       }
       built
           .computeIfAbsent(replicaKey(service, task), _ -> new ArrayList<>())
-          .add(new Writer(task, service, null, false, false));
-      for (var mount : occupancy.requirementsOf(task, state).written()) {
-        var isShare = Shares.isShare(service, mount);
-        built
-            .computeIfAbsent(
-                WrittenFiles.of(service, mount, task.getSlot()), _ -> new ArrayList<>())
-            .add(new Writer(task, service, mount, isShare, keepsWriting(service, mount)));
-      }
+          .add(new Writer(task, service, null, true, true));
+      occupancy.requirementsOf(task, state).written().forEach(it -> add(built, task, service, it));
     }
     index = built;
     return built;
   }
 
-  /// No volume's name has a space, and no path begins with one.
+  /// Leaves out the writers that block nobody, such as those of a rolling update on a share.
+  private static void add(
+      Map<String, List<Writer>> index, Task task, Service service, DataMount mount) {
+    var spec = service.getSpec();
+    var isShare = Shares.isShare(service, mount);
+    var isShared = VolumeSharing.of(spec, mount, isShare).allowsSeveralWriters(spec);
+    var writer = new Writer(task, service, mount, !isShared, !keepsWriting(service, mount));
+    if (!writer.blocksSiblings && !writer.blocksOthers) {
+      return;
+    }
+    var scopes = new ArrayList<>(List.of(ALL, isShare ? SHARES : task.getNodeId()));
+    if (mayLeaveData(task)) {
+      scopes.add(slotScope(task));
+    }
+    for (var scope : scopes) {
+      index
+          .computeIfAbsent(filesKey(scope, service, mount, task), _ -> new ArrayList<>())
+          .add(writer);
+    }
+  }
+
+  private static String slotScope(Task task) {
+    return "slot " + task.getSlot();
+  }
+
+  private static String filesKey(String scope, Service service, DataMount mount, Task task) {
+    return scope + ":" + WrittenFiles.of(service, mount, task.getSlot());
+  }
+
+  /// No scope begins with a space.
   private static String replicaKey(Service service, Task task) {
     return " " + service.getSpec().getName() + " " + task.getSlot();
   }

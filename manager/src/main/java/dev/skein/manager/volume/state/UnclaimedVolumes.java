@@ -177,6 +177,11 @@ public final class UnclaimedVolumes {
     var left = new ArrayList<Home>();
     var excluded = new ArrayList<Home>();
     for (var node : VolumeClaimHolders.of(state)) {
+      // Every service with a bind mount searches, and on most nodes there is nothing to find.
+      if (node.getVolumeClaimsCount() == 0
+          && node.getDescription().getVolumes().getWithDataCount() == 0) {
+        continue;
+      }
       var claims = node.getVolumeClaimsList().stream().filter(it -> covers(node, it, volume));
       var others = claims.filter(claim -> !claim.getService().equals(name)).toList();
       var hasData = withData(node).contains(volume);

@@ -145,7 +145,7 @@ class RolesTest {
       secret.update       | 403 403     200/404 200 | $S_key?version=$SECRET_VERSION | $SECRET
       service.preview     | 403 403     200/404 200 | $S_web | $SPEC
       service.update      | 403 403     200/404 200 | $S_web?version=$SERVICE_VERSION | $SPEC
-      service.change      | 403 403     200/404 200 | $S_web | {"Replicas": 2}
+      service.change      | 403 403     200/404 200 | $S_web | {"Replicas": 1}
       service.edit        | 403 403     200/404 200 | $S_web | {}
       secret.edit         | 403 403     400/404 400 | $S_key | {}
       service.promote     | 403 403     400/404 400 | $S_web?version=$SERVICE_VERSION

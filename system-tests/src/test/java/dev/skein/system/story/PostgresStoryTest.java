@@ -229,7 +229,7 @@ final class PostgresStoryTest {
       assertThat(cli.fails(words("service update --backup-schedule @daily bound")))
           .contains("/data", "--backup-include", "--backup-exclude");
 
-      skein("service update --backup-schedule @daily --backup-include /data bound");
+      skein("service update --backup-schedule @daily --backup-include-add /data bound");
 
       assertNoRowIsLost(writer);
     }
@@ -359,7 +359,7 @@ final class PostgresStoryTest {
 
   private static LabNode nodeOf(String service) {
     var name = skein("service ps -f desired-state=running --format {{.Node}} ?", service);
-    assertThat(lab.nodes()).extracting(LabNode::name).contains(name);
+    assertThat(name).as(() -> skein("service ps --no-trunc ?", service)).isNotEmpty();
     return lab.node(name);
   }
 

@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeState;
@@ -15,6 +17,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.state.ChangeSets;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -85,8 +88,48 @@ class RenamedServicesTest extends StackWorld {
       create(writer(name, 1, "/srv/data"));
       remove(name);
     }
-    assertThatThrownBy(() -> create(writer("sql", 2, "/srv/data")))
+    var request = CreateServiceRequest.newBuilder().setSpec(writer("sql", 2, "/srv/data")).build();
+    var creation = new Mutation.CreateService(request, ids.next(), world.now());
+    assertThatThrownBy(() -> TrialState.ADMISSION.admit(world.state(), creation))
         .hasMessageContaining("path /srv/data");
+  }
+
+  @Test
+  void theNewNameKeepsWaitingForAnEphemeralNodeThatIsRemoved() throws Rejection {
+    world.node("a", node -> node.setSpec(node.getSpec().toBuilder().setEphemeral(true)));
+    create(on("a", writer("db", 1, "data")));
+    world.nodeState("a", NodeState.NODE_STATE_DOWN).settle();
+    remove("db");
+    create(writer("pg", 1, "data"));
+    world.passWorking(Duration.ofMinutes(11));
+
+    assertThat(world.state().node("a")).isNull();
+    assertThat(task("pg").getStatus().getErr()).contains("skein volume abandon pg.1");
+  }
+
+  @Test
+  void aRecreatedServiceWaitsForATaskWhoseAnonymousVolumesAreNotKnownYet() throws Rejection {
+    var spec = writer("db", 1, "data");
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().clearMounts();
+    createByHand(spec);
+    world.work();
+    removeByHand("db");
+    createByHand(spec);
+    world.workExcept(task -> !TaskStates.wantsToRun(task));
+    assertThat(task("db").getNodeId()).isEmpty();
+
+    world.passWorking(ofSeconds(10));
+    assertThat(world.running(service("db").getId())).hasSize(1);
+  }
+
+  @Test
+  void aNewReplicaThatSharesAVolumeDoesNotFollowAConstraintAwayFromIt() throws Rejection {
+    create(on("a", writer("web", 1, "data")).setVolumeTogether(true));
+    world.nodeState("a", NodeState.NODE_STATE_DOWN).settle();
+    var id = service("web").getId();
+    world.update(id, _ -> on("b", writer("web", 2, "data")).setVolumeTogether(true));
+
+    assertThat(world.passWorking(ofSeconds(30)).running(id)).isEmpty();
   }
 
   @Test

@@ -3,6 +3,7 @@ package dev.skein.system.sim;
 import static dev.skein.system.sim.CommitInvariants.require;
 
 import dev.skein.proto.v1.AssignedTask;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
@@ -10,6 +11,7 @@ import dev.skein.proto.v1.TaskSpec;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.Commit;
+import dev.skein.system.sim.SimulatedMount.Storage;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
@@ -18,7 +20,6 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -52,20 +53,6 @@ final class DataOracle {
 
   private int markers;
 
-  enum Storage {
-    VOLUME,
-    ANONYMOUS_VOLUME,
-    HOST_PATH,
-    SHARE
-  }
-
-  /// @param source the name or path; the target, for an anonymous volume
-  record Mounted(Storage storage, String source, Markers directory) {
-    String describe() {
-      return storage.name().toLowerCase(Locale.ROOT).replace('_', ' ') + " " + source;
-    }
-  }
-
   /// @param service empty unless the data is an anonymous volume, which no other service can name
   /// @param slot 0 if the data is the same for all replicas
   private record DataId(Storage storage, String source, String service, int slot) {}
@@ -87,7 +74,7 @@ final class DataOracle {
     final String service;
     final SimulatedWorker node;
     final Instant startedAt;
-    final Map<Mounted, DataSet> mounts = new LinkedHashMap<>();
+    final Map<SimulatedMount, DataSet> mounts = new LinkedHashMap<>();
     boolean wasStopped;
 
     Writer(AssignedTask assigned, SimulatedWorker node, Instant startedAt) {
@@ -118,15 +105,15 @@ final class DataOracle {
   }
 
   /// Checks a task whose process has just started, and lets it write.
-  void checkStart(SimulatedWorker node, AssignedTask assigned, List<Mounted> mounts) {
+  void checkStart(SimulatedWorker node, AssignedTask assigned, List<SimulatedMount> mounts) {
     var writer = new Writer(assigned, node, cluster.now());
     cluster.trace("%s starts", writer);
     var isPerReplica =
         assigned.getSpec().getContainerSpec().getEnvList().contains(DATA_PER_REPLICA);
     for (var mount : mounts) {
-      var isAnonymous = mount.storage == Storage.ANONYMOUS_VOLUME;
+      var isAnonymous = mount.storage() == Storage.ANONYMOUS_VOLUME;
       var slot = isAnonymous || isPerReplica ? writer.task.getSlot() : 0;
-      var id = new DataId(mount.storage, mount.source, isAnonymous ? writer.service : "", slot);
+      var id = new DataId(mount.storage(), mount.source(), isAnonymous ? writer.service : "", slot);
       var data = dataSets.get(id);
       if (data == null || (isAnonymous && mayBeMissed(data, mount))) {
         data = new DataSet();
@@ -134,8 +121,8 @@ final class DataOracle {
       }
       if (declaresVolumeEach(assigned.getSpec())) {
         checkNotOfOtherReplica(writer, mount, data);
-      } else if (mount.directory.isEmpty() && replicatedTasks.contains(writer.task.getId())) {
-        sharedPaths.add(mount.source);
+      } else if (mount.directory().isEmpty() && replicatedTasks.contains(writer.task.getId())) {
+        sharedPaths.add(mount.source());
       }
       writer.mounts.put(mount, data);
     }
@@ -145,10 +132,10 @@ final class DataOracle {
 
   /// The first writes to an anonymous volume count only once its node could report them, unless
   /// Skein itself has stopped the task.
-  private static boolean mayBeMissed(DataSet data, Mounted mount) {
+  private static boolean mayBeMissed(DataSet data, SimulatedMount mount) {
     var last = data.lastWriter;
     return last != null
-        && !mount.directory.equals(data.lastDirectory)
+        && !mount.directory().equals(data.lastDirectory)
         && !data.isReported
         && !(last.wasStopped && last.node.isConnectedSince(last.startedAt));
   }
@@ -158,10 +145,10 @@ final class DataOracle {
     return placement.getMaxReplicas() > 0 || placement.getPreferencesCount() > 0;
   }
 
-  private void checkNotOfOtherReplica(Writer writer, Mounted mount, DataSet own) {
+  private void checkNotOfOtherReplica(Writer writer, SimulatedMount mount, DataSet own) {
     for (var other : dataSets.values()) {
       require(
-          other == own || !mount.directory.equals(other.lastDirectory),
+          other == own || !mount.directory().equals(other.lastDirectory),
           "wrong data: %s starts on the %s of %s",
           writer,
           mount.describe(),
@@ -192,7 +179,7 @@ final class DataOracle {
   private void write(Writer writer) {
     writer.mounts.forEach((mount, data) -> {
       checkSoleWriter(writer, mount);
-      var missing = mount.directory.countMissing(data.written);
+      var missing = mount.directory().countMissing(data.written);
       require(
           missing == 0,
           "missing data: %s lacks %d markers in the %s, last written by %s",
@@ -200,16 +187,16 @@ final class DataOracle {
           missing,
           mount.describe(),
           Objects.requireNonNullElse(data.lastWriter, "a restore"));
-      mount.directory.add(++markers);
+      mount.directory().add(++markers);
       data.written.add(markers);
       data.replicas.add(writer.replica());
       data.lastWriter = writer;
-      data.lastDirectory = mount.directory;
+      data.lastDirectory = mount.directory();
       data.firstWrite = Collections.min(List.of(data.firstWrite, cluster.now()));
     });
   }
 
-  private void checkSoleWriter(Writer writer, Mounted mount) {
+  private void checkSoleWriter(Writer writer, SimulatedMount mount) {
     for (var other : writers.values()) {
       require(
           other == writer
@@ -227,18 +214,19 @@ final class DataOracle {
     }
   }
 
-  private boolean mayShare(Writer writer, Mounted mount) {
+  private boolean mayShare(Writer writer, SimulatedMount mount) {
     var id = writer.task.getId();
     var isPerReplica =
-        dataSets.containsKey(new DataId(mount.storage, mount.source, "", writer.task.getSlot()));
-    return switch (mount.storage) {
+        dataSets.containsKey(
+            new DataId(mount.storage(), mount.source(), "", writer.task.getSlot()));
+    return switch (mount.storage()) {
       case ANONYMOUS_VOLUME -> false;
       case VOLUME -> sharingTasks.contains(id);
       case HOST_PATH ->
           sharingTasks.contains(id)
               || (replicatedTasks.contains(id)
                   && !isPerReplica
-                  && sharedPaths.contains(mount.source));
+                  && sharedPaths.contains(mount.source()));
       case SHARE -> replicatedTasks.contains(id) && !isPerReplica;
     };
   }
@@ -251,6 +239,10 @@ final class DataOracle {
         serviceIds.add(task.getServiceId());
       } else if (change.object() instanceof Service service) {
         serviceIds.add(service.getId());
+      } else if (change.before() instanceof Node node
+          && change.isRemove()
+          && node.getSpec().getEphemeral()) {
+        forgetUnused(node, commit.after().services().values());
       }
     }
     for (var id : serviceIds) {
@@ -265,6 +257,29 @@ final class DataOracle {
         expectRestored(job.getVolumes(0), job.getSnapshots(0).getId());
       }
     }
+  }
+
+  /// Data that no service uses ends with its ephemeral node. A later service is a new one.
+  private void forgetUnused(Node node, Collection<Service> services) {
+    var specs =
+        services.stream().filter(it -> !it.getPendingDelete()).map(Service::getSpec).toList();
+    dataSets
+        .entrySet()
+        .removeIf(entry -> {
+          var id = entry.getKey();
+          var last = entry.getValue().lastWriter;
+          return id.storage != Storage.SHARE
+              && last != null
+              && last.node.id().equals(node.getId())
+              && specs.stream().noneMatch(spec -> uses(spec, id.slot, id));
+        });
+  }
+
+  private static boolean uses(ServiceSpec service, int slot, DataId id) {
+    return id.service.equals(service.getName())
+        || service.getTaskTemplate().getContainerSpec().getMountsList().stream()
+            .map(mount -> mount.getSource().replace("{{.Task.Slot}}", Integer.toString(slot)))
+            .anyMatch(id.source::equals);
   }
 
   private void recordDeclarations(ServiceSpec spec, Collection<Task> tasks) {
@@ -350,8 +365,8 @@ final class DataOracle {
                   || !data.isReported
                   || !isWanted(writer.task)
                   || (old == 0
-                      ? !mount.source.equals(CarelessStack.TARGET)
-                      : mount.storage == Storage.ANONYMOUS_VOLUME),
+                      ? !mount.source().equals(CarelessStack.TARGET)
+                      : mount.storage() == Storage.ANONYMOUS_VOLUME),
               "dropped mount: a deployment takes the %s away from %s",
               mount.describe(),
               writer));
@@ -366,14 +381,10 @@ final class DataOracle {
   /// Records that the user has given up the data that a replica has on its node. Data that another
   /// replica is using is not lost, so it still counts.
   void abandon(ServiceSpec service, int slot) {
-    var sources =
-        service.getTaskTemplate().getContainerSpec().getMountsList().stream()
-            .map(mount -> mount.getSource().replace("{{.Task.Slot}}", Integer.toString(slot)))
-            .toList();
     for (var id : List.copyOf(dataSets.keySet())) {
       if (id.storage != Storage.SHARE
           && (id.slot == 0 || id.slot == slot)
-          && (id.service.equals(service.getName()) || sources.contains(id.source))) {
+          && uses(service, slot, id)) {
         dataSets.computeIfPresent(id, (_, data) -> isInUse(data) ? data : null);
       }
     }

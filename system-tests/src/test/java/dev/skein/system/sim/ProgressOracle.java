@@ -335,7 +335,10 @@ final class ProgressOracle {
       }
     }
     data.stream()
-        .filter(each -> each.slot.equals(slot.place()))
+        .filter(each ->
+            each.slot.equals(slot.place())
+                || (each.slot.serviceId().equals(slot.serviceId())
+                    && keepsReplicasTogether(wanted)))
         .forEach(each -> anchors.add(each.nodeId));
     return anchors;
   }

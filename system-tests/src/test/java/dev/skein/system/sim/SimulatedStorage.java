@@ -81,7 +81,7 @@ final class SimulatedStorage {
 
   /// Gives a task that has just started its directories.
   void mount(SimulatedWorker worker, WorkerTask task) {
-    var mounts = new ArrayList<DataOracle.Mounted>();
+    var mounts = new ArrayList<SimulatedMount>();
     for (var mount : task.spec().getContainerSpec().getMountsList()) {
       mounts.add(resolve(worker, mount));
     }
@@ -91,21 +91,21 @@ final class SimulatedStorage {
           replica.isEmpty()
               ? new Markers()
               : volume(worker, AnonymousVolumes.name(replica, target));
-      mounts.add(new DataOracle.Mounted(DataOracle.Storage.ANONYMOUS_VOLUME, target, directory));
+      mounts.add(new SimulatedMount(SimulatedMount.Storage.ANONYMOUS_VOLUME, target, directory));
     }
     oracle.checkStart(worker, task.assignment(), mounts);
   }
 
-  private DataOracle.Mounted resolve(SimulatedWorker worker, MountSpec mount) {
+  private SimulatedMount resolve(SimulatedWorker worker, MountSpec mount) {
     var source = mount.getSource();
     if (source.startsWith(SHARE) || mount.getVolumeOptions().hasDriverConfig()) {
       var directory = shares.computeIfAbsent(source, _ -> new Markers());
-      return new DataOracle.Mounted(DataOracle.Storage.SHARE, source, directory);
+      return new SimulatedMount(SimulatedMount.Storage.SHARE, source, directory);
     } else if (mount.getType() == MountType.MOUNT_TYPE_BIND) {
       var directory = paths(worker).computeIfAbsent(source, _ -> new Markers());
-      return new DataOracle.Mounted(DataOracle.Storage.HOST_PATH, source, directory);
+      return new SimulatedMount(SimulatedMount.Storage.HOST_PATH, source, directory);
     }
-    return new DataOracle.Mounted(DataOracle.Storage.VOLUME, source, volume(worker, source));
+    return new SimulatedMount(SimulatedMount.Storage.VOLUME, source, volume(worker, source));
   }
 
   private static Markers volume(SimulatedWorker worker, String name) {

@@ -139,6 +139,7 @@ public final class SchedulePlanner implements Planner {
     private final VolumeJobBlocks holds;
     private final StoppingWriters writers;
     private final ShareWriters shareWriters;
+    private final RemovedPredecessors removed;
     private final UpcomingServices upcoming;
     private final TaskStatus assignedStatus;
 
@@ -149,6 +150,7 @@ public final class SchedulePlanner implements Planner {
       this.affinity = new SharedVolumeAffinity(state);
       this.holds = new VolumeJobBlocks(state);
       this.writers = new StoppingWriters(state, occupancy);
+      this.removed = new RemovedPredecessors(state, occupancy);
       this.shareWriters = new ShareWriters(state);
       this.assignedStatus =
           TaskFactory.status(TaskState.TASK_STATE_ASSIGNED, "scheduler assigned task to node", now)
@@ -194,7 +196,8 @@ public final class SchedulePlanner implements Planner {
         if ((!homes.isEmpty() && homes.containsKey(task.getSlot()))
             || returned.contains(task.getId())
             || (jobsMayBlock(requirements) && isHeld(task, task.getNodeId()))
-            || (!requirements.written().isEmpty() && awaitsWriter(task, task.getNodeId()))) {
+            || (!requirements.written().isEmpty() && awaitsWriter(task, task.getNodeId()))
+            || (service != null && awaitsRemoved(service, task))) {
           continue;
         }
         if (task.getNodeId().isEmpty()) {
@@ -312,6 +315,14 @@ public final class SchedulePlanner implements Planner {
     /// Whether a stopping task may still write to the task's data. If so, explains that.
     private boolean awaitsWriter(Task task, String nodeId) {
       var reason = writers.reason(task, nodeId);
+      if (reason != null) {
+        await(task, reason);
+      }
+      return reason != null;
+    }
+
+    private boolean awaitsRemoved(Service service, Task task) {
+      var reason = removed.reason(service, task);
       if (reason != null) {
         await(task, reason);
       }

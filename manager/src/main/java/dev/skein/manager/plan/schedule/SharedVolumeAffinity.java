@@ -64,10 +64,15 @@ public final class SharedVolumeAffinity {
     var affinity = service == null ? List.<SharedVolumes.Use>of() : sharers(service);
     for (var sharer : affinity) {
       // A user who excludes the node of a service that shares the volume wants this service
-      // elsewhere.
+      // elsewhere. That doesn't release a service from its own data.
+      var isOwn = service != null && sharer.service().getName().equals(service.getSpec().getName());
       var node =
-          Stream.concat(homes(sharer.service()), places(sharer, occupancy))
-              .filter(own::constraintsHold)
+          Stream.concat(
+                  Stream.concat(homes(sharer.service()), places(sharer, occupancy))
+                      .filter(own::constraintsHold),
+                  isOwn && keepsReplicasTogether(sharer.service())
+                      ? homes(sharer.service())
+                      : Stream.empty())
               .filter(each -> service == null || !AbandonedVolumes.isReleased(service, each))
               .findFirst()
               .orElse(null);
@@ -86,6 +91,12 @@ public final class SharedVolumeAffinity {
       }
     }
     return affinity.isEmpty() ? null : first(group, affinity, occupancy);
+  }
+
+  private boolean keepsReplicasTogether(ServiceSpec spec) {
+    return !new SharedVolumes(List.of(Shares.withoutReported(state, spec)))
+        .group(spec.getName())
+        .isEmpty();
   }
 
   /// The services that have to run on one node with this service.

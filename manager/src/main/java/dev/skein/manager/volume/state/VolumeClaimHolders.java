@@ -2,6 +2,7 @@ package dev.skein.manager.volume.state;
 
 import dev.skein.common.time.Times;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeDescription;
@@ -87,7 +88,19 @@ public final class VolumeClaimHolders {
 
   /// Whether the claims of a node are kept after its removal.
   public static boolean leavesClaims(ClusterState state, Node node) {
-    return node.getSpec().getEphemeral() ? isAwaited(state, node) : node.getVolumeClaimsCount() > 0;
+    return node.getSpec().getEphemeral()
+        ? isAwaited(state, node)
+            || node.getVolumeClaimsList().stream().anyMatch(claim -> isInherited(state, claim))
+        : node.getVolumeClaimsCount() > 0;
+  }
+
+  /// Whether the claim's service is gone, and another one mounts its source, as after a rename.
+  private static boolean isInherited(ClusterState state, VolumeClaim claim) {
+    return !AnonymousVolumes.isName(claim.getVolume())
+        && state.serviceByName(claim.getService()) == null
+        && state.services().values().stream()
+            .filter(other -> !other.getPendingDelete() && !other.getSpec().getVolumeRoaming())
+            .anyMatch(other -> VolumeLocator.mounts(other, claim.getVolume()));
   }
 
   private static boolean isAwaited(ClusterState state, Node node) {

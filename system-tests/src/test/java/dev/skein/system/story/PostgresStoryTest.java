@@ -256,6 +256,33 @@ final class PostgresStoryTest {
 
   @Test
   @Order(11)
+  void withThreeManagersTheServerOnAShareIsFencedBeforeItsSuccessorStarts() throws Exception {
+    skein("node promote w1 w2");
+    Await.soon(
+        "three managers vote",
+        () ->
+            assertThat(skein("node ls --format {{.ManagerStatus}}").lines())
+                .containsExactlyInAnyOrder("Leader", "Reachable", "Reachable"));
+    try (var writer = createOnShare("fenced")) {
+      var node = nodeOf("fenced");
+
+      node.kill();
+
+      Await.soon("it has failed over", () -> assertThat(nodeOf("fenced")).isNotEqualTo(node));
+      // The first client's connection hangs on the frozen server.
+      try (var second = startWriter("fenced")) {
+        assertNoRowIsLost(second);
+      }
+      node.start();
+      Await.soon("the old server is gone", () -> assertThat(runningOn(node)).isEmpty());
+      skein("service update --force fenced");
+      assertNoRowIsLost(writer);
+    }
+    skein("node demote w1 w2");
+  }
+
+  @Test
+  @Order(12)
   void theDatabaseWaitsAfterTheClusterIsRestoredFromAFile() throws Exception {
     try (var writer = create("kept", "--constraint node.hostname!=m1 --mount src=kept,dst=/data")) {
       var node = nodeOf("kept");
@@ -276,29 +303,6 @@ final class PostgresStoryTest {
       }
 
       awaitNode("kept", node.name());
-      assertNoRowIsLost(writer);
-    }
-  }
-
-  @Test
-  @Order(12)
-  void withThreeManagersTheServerOnAShareIsFencedBeforeItsSuccessorStarts() throws Exception {
-    skein("node promote w1 w2");
-    Await.soon(
-        "three managers vote",
-        () ->
-            assertThat(skein("node ls --format {{.ManagerStatus}}").lines())
-                .containsExactlyInAnyOrder("Leader", "Reachable", "Reachable"));
-    try (var writer = createOnShare("fenced")) {
-      var node = nodeOf("fenced");
-
-      node.kill();
-
-      Await.soon("it has failed over", () -> assertThat(nodeOf("fenced")).isNotEqualTo(node));
-      assertNoRowIsLost(writer);
-      node.start();
-      Await.soon("the old server is gone", () -> assertThat(runningOn(node)).isEmpty());
-      skein("service update --force fenced");
       assertNoRowIsLost(writer);
     }
   }

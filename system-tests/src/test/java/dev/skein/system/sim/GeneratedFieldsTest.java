@@ -86,6 +86,11 @@ class GeneratedFieldsTest {
         autoscale.scale_down_delay\
         """);
     exempt("the volume and standby seeds cover it", "ServiceSpec.", "volume_backup standby");
+    exempt("the careless operator's seeds cover it", "NodeDescription.", "shares");
+    exempt(
+        "it is a known gap: the simulator's users never give up data",
+        "ServiceSpec.",
+        "volume_discard");
     exempt("the volume seeds cover it", "NodeSpec.", "move_volumes");
     exempt("the seeds with ordinary services cover it", "NodeSpec.", "ephemeral ephemeral_after");
     exempt("it is only displayed", "NodeSpec.", "name");
@@ -94,7 +99,7 @@ class GeneratedFieldsTest {
         "NodeDescription.",
         """
         engine.engine_version capabilities.reason firewall host.busy_ports host.networks
-        host.other_docker_socket checks.conditions.second_disk\
+        host.other_docker_socket checks.conditions.second_disk outdated_volumes\
         """);
     exempt("only the leader sets it", "NodeDescription.checks.conditions.", "since until");
     exempt(

@@ -4,9 +4,11 @@ import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.MountType;
@@ -16,7 +18,10 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
 import dev.skein.proto.v1.UpdateServiceRequest;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -130,6 +135,43 @@ class RenamedServicesTest extends StackWorld {
     world.update(id, _ -> on("b", writer("web", 2, "data")).setVolumeTogether(true));
 
     assertThat(world.passWorking(ofSeconds(30)).running(id)).isEmpty();
+  }
+
+  @Test
+  void aNewReplicaThatAConstraintKeepsFromTheSharedVolumeNamesTheCommand() throws Rejection {
+    create(on("a", writer("web", 1, "data")).setVolumeTogether(true));
+    var id = service("web").getId();
+    world.update(id, _ -> on("b", writer("web", 2, "data")).setVolumeTogether(true));
+
+    assertThat(world.passWorking(ofSeconds(30)).slot(id, 2).getStatus().getErr())
+        .contains("\"skein service update --constraint-rm 'node.id==b' web\"");
+  }
+
+  @Test
+  void aReplicaWhoseDrainDoesNotMoveItsVolumeNamesTheCommand() throws Rejection {
+    create(on("a", writer("db", 1, "data")));
+    world.node("a", node -> node.setSpec(node.getSpec().toBuilder().setMoveVolumes(true)));
+    world.drain("a").passWorking(Duration.ofMinutes(11));
+
+    assertThat(task("db").getStatus().getErr())
+        .contains("\"skein node update --availability active a\"");
+  }
+
+  @Test
+  void aMoveOfOneReplicasVolumeDoesNotHideThoseOfTheOthers() throws Rejection {
+    var spec = writer("db", 2, "data");
+    spec.getTaskTemplateBuilder().getPlacementBuilder().setMaxReplicas(1);
+    create(spec);
+    var moved = VolumeWorld.draft("move", VolumeJobType.VOLUME_JOB_TYPE_MOVE, "a");
+    moved.setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_DONE).addVolumes("data");
+    moved.setPhaseSince(Times.timestamp(world.now()));
+    world.change(ChangeSets.create(Kinds.VOLUME_JOB, moved.build()));
+    remove("db");
+    world.drain("b");
+    create(spec.setName("pg"));
+
+    assertThat(world.live(service("pg").getId()))
+        .anyMatch(task -> task.getStatus().getErr().contains("waiting for node b"));
   }
 
   @Test

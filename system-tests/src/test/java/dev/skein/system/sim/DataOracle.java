@@ -317,7 +317,6 @@ final class DataOracle {
       return;
     }
     removed.removeAll(kept);
-    var name = service.getSpec().getName();
     dataSets.forEach((id, data) -> {
       var last = data.lastWriter;
       if (last != null
@@ -325,7 +324,7 @@ final class DataOracle {
           && last.task.getServiceId().equals(service.getId())
           && removed.contains(id.slot)) {
         for (var slot : kept) {
-          var since = firstWrite(name, slot);
+          var since = firstWrite(service.getSpec(), slot);
           require(
               since.isBefore(slot < id.slot ? Instant.MAX : data.firstWrite.minus(REPORTED_AFTER)),
               "wrong replica removed: %s has data in %s, but the newer replica %d stays",
@@ -337,9 +336,12 @@ final class DataOracle {
     });
   }
 
-  private Instant firstWrite(String service, int slot) {
+  private Instant firstWrite(ServiceSpec service, int slot) {
     return dataSets.entrySet().stream()
-        .filter(entry -> entry.getValue().replicas.contains(service + "." + slot))
+        .filter(entry ->
+            entry.getKey().slot == slot
+                ? uses(service, slot, entry.getKey())
+                : entry.getValue().replicas.contains(service.getName() + "." + slot))
         .map(entry -> entry.getValue().firstWrite)
         .min(Comparator.naturalOrder())
         .orElse(Instant.MAX);

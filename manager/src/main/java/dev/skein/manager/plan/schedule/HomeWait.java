@@ -30,7 +30,9 @@ record HomeWait(ClusterState state, Task task, VolumeLocator.Home home) {
   }
 
   /// Returns the rest of the explanation, or null if only the node's filters remain to be asked.
-  @Nullable String obstacle(NodeRequirements requirements) {
+  ///
+  /// @param isOpen whether the node's availability lets it take this task
+  @Nullable String obstacle(NodeRequirements requirements, boolean isOpen) {
     var node = home.node();
     var volume = volume();
     var isRemoved = state.node(node.getId()) == null;
@@ -68,10 +70,8 @@ record HomeWait(ClusterState state, Task task, VolumeLocator.Home home) {
         && !canMoveInDrain()) {
       return " (1 node not available for new tasks); \"skein node update --availability active %s\" ends the drain, and %s"
           .formatted(NodeNames.of(node), abandon);
-    } else if (node.getSpec().getAvailability() == NodeAvailability.NODE_AVAILABILITY_PAUSE
-        && !VolumeJobs.hasCreated(state, task, node.getId())
-        && !VolumeJobs.shelters(state, node, task)) {
-      return " (1 node not available for new tasks); \"skein node update --availability active %s\" ends the pause"
+    } else if (!isOpen && !home.isMoving(state, task.getSlot())) {
+      return " (1 node not available for new tasks); \"skein node update --availability active %s\" lets it start there"
           .formatted(NodeNames.of(node));
     }
     return null;

@@ -341,7 +341,8 @@ public final class SchedulePlanner implements Planner {
         return;
       }
       var wait = new HomeWait(state, task, home);
-      var obstacle = wait.obstacle(requirementsOn(home.node(), task));
+      var isOpen = NodeStates.isActive(asOpenTo(task, home.node()));
+      var obstacle = wait.obstacle(requirementsOn(home.node(), task), isOpen);
       if (obstacle != null) {
         explain(task, wait.text() + obstacle);
       } else if (writers.hasPredecessor(task, home.node().getId())) {

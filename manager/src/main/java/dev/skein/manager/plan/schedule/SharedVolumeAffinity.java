@@ -83,14 +83,23 @@ public final class SharedVolumeAffinity {
             sharer.volume().startsWith(NamespaceAffinity.NAMESPACES)
                 ? "waiting for node %s, to run beside %s, because services share the %s"
                     .formatted(NodeNames.of(node), sharer.service().getName(), sharer.volume())
-                : "waiting for node %s, which has the shared %s of %s"
+                : "waiting for node %s, which has the shared %s of %s%s"
                     .formatted(
                         NodeNames.of(node),
                         NodePaths.describe(sharer.volume()),
-                        sharer.service().getName()));
+                        sharer.service().getName(),
+                        adviseOnConstraint(own.violated(node), sharer.service())));
       }
     }
     return affinity.isEmpty() ? null : first(group, affinity, occupancy);
+  }
+
+  /// Returns "" unless a constraint is violated.
+  private static String adviseOnConstraint(String violated, ServiceSpec spec) {
+    return violated.isEmpty()
+        ? ""
+        : "; \"skein service update --constraint-rm '%s' %s\" allows that node"
+            .formatted(violated, spec.getName());
   }
 
   private boolean keepsReplicasTogether(ServiceSpec spec) {

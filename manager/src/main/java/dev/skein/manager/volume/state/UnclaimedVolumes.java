@@ -212,7 +212,12 @@ public final class UnclaimedVolumes {
         left.add(home(node, source));
       }
     }
-    var found = !used.isEmpty() ? used : arrived.isEmpty() ? left : arrived;
+    if (!arrived.isEmpty()) {
+      // The source of the move has lost its claim, but other replicas' nodes still have theirs.
+      left.removeIf(home -> home.claim().getSlotsCount() == 0);
+      left.addAll(0, arrived);
+    }
+    var found = used.isEmpty() ? left : used;
     found.sort(Comparator.comparing((Home home) -> !takesTasks(home.node())));
     // A constraint chooses among several copies, unless each copy belongs to another replica.
     if (found.isEmpty() || (used.isEmpty() && SharedVolumes.spreads(service.getSpec()))) {

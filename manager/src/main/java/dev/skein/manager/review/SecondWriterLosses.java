@@ -2,11 +2,15 @@ package dev.skein.manager.review;
 
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_SECOND_WRITER;
 
+import dev.skein.manager.plan.schedule.NodeRequirements;
+import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.StartFirstWriters;
 import dev.skein.manager.volume.state.WrittenFiles;
 import dev.skein.model.image.ImageName;
+import dev.skein.model.replica.VolumeSharing;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.DataMount;
@@ -14,7 +18,6 @@ import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;
-import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
@@ -30,25 +33,24 @@ final class SecondWriterLosses {
         .toList();
   }
 
-  /// Docker's client renames a service by creating it beside the old one. Services that share their
-  /// files on purpose run different programs.
+  /// Finds a service that runs the same program on a running single writer's data, as after a
+  /// rename with Docker's client or a repeated command. Services that share their files on purpose
+  /// run different programs.
   private static Stream<Loss> ofCopy(ClusterState after, ChangedService changed) {
-    var spec = changed.is().getSpec();
-    var mounts =
-        changed.was() != null || Stacks.owner(spec).isEmpty() || !Defaults.isReplicated(spec)
-            ? List.<DataMount>of()
-            : StartFirstWriters.findSingleWriterMounts(after, spec);
-    if (mounts.isEmpty() || WorkloadGroups.isGrouped(changed.is())) {
+    var service = changed.is();
+    var spec = service.getSpec();
+    if (!Defaults.isReplicated(spec) || WorkloadGroups.isGrouped(service)) {
       return Stream.empty();
     }
-    return Stacks.members(after, Kinds.SERVICE, Stacks.owner(spec)).values().stream()
-        .filter(other -> after.tasksOfService(other.getId()).stream().anyMatch(TaskStates::isLive))
-        .filter(other -> program(other.getSpec()).equals(program(spec)))
-        .flatMap(other ->
-            mounts.stream()
-                .filter(it -> !WrittenFiles.findOverlapping(other, changed.is(), it).isEmpty())
+    return StartFirstWriters.findSingleWriterMounts(after, spec).stream()
+        .filter(mount -> !writes(changed.was(), mount))
+        .flatMap(mount ->
+            after.services().values().stream()
+                .filter(other -> !other.getId().equals(service.getId()))
+                .filter(other -> !WrittenFiles.findOverlapping(other, service, mount).isEmpty())
+                .filter(other -> isCopy(after, changed, other, mount))
                 .limit(1)
-                .map(mount ->
+                .map(other ->
                     Losses.of(
                         LOSS_TYPE_SECOND_WRITER,
                         spec.getName(),
@@ -60,15 +62,42 @@ final class SecondWriterLosses {
                         other.getSpec().getName())));
   }
 
+  private static boolean isCopy(
+      ClusterState state, ChangedService changed, Service other, DataMount mount) {
+    var spec = changed.is().getSpec();
+    var tasks = state.tasksOfService(other.getId()).stream().filter(TaskStates::isLive).toList();
+    if (tasks.isEmpty()
+        || !ServiceStates.getsTasks(other)
+        || VolumeSharing.maxSlots(other.getSpec()) == 0
+        || !program(other.getSpec()).equals(program(spec))) {
+      return false;
+    }
+    var stack = Stacks.owner(spec);
+    if (!stack.isEmpty() && stack.equals(Stacks.owner(other.getSpec()))) {
+      // One file may give the same program different roles on shared files.
+      return changed.was() == null && settings(other.getSpec()).equals(settings(spec));
+    }
+    var requirements = NodeRequirements.of(changed.is());
+    return StartFirstWriters.findSingleWriterMounts(state, other.getSpec()).stream()
+            .anyMatch(WrittenFiles.findOverlapping(other, changed.is(), mount)::contains)
+        && (Shares.isShare(state, spec, mount)
+            || tasks.stream()
+                .flatMap(task -> Stream.ofNullable(state.node(task.getNodeId())))
+                .anyMatch(requirements::constraintsHold));
+  }
+
   private static List<Object> program(ServiceSpec spec) {
     var container = spec.getTaskTemplate().getContainerSpec();
     var image = container.getImage();
     return List.of(
         ImageName.isValid(image) ? ImageName.parse(image).fullRepository() : image,
         container.getCommandList(),
-        container.getArgsList(),
-        container.getEnvList(),
-        spec.getTaskTemplate().getPlacement().getConstraintsList());
+        container.getArgsList());
+  }
+
+  private static List<Object> settings(ServiceSpec spec) {
+    var task = spec.getTaskTemplate();
+    return List.of(task.getContainerSpec().getEnvList(), task.getPlacement().getConstraintsList());
   }
 
   /// Only the change that chooses the order needs consent, so later deployments don't.

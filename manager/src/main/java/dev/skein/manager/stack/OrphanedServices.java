@@ -5,6 +5,7 @@ import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.MountSpec;
@@ -121,6 +122,9 @@ final class OrphanedServices {
         }
         var heirs =
             wanted.stream()
+                .filter(spec ->
+                    !AnonymousVolumes.isName(claim.getVolume())
+                        || spec.getName().equals(claim.getService()))
                 .filter(spec ->
                     VolumeLocator.mounts(
                         Service.newBuilder().setSpec(spec).build(), claim.getVolume()))

@@ -42,12 +42,13 @@ record ConflictRefusal(
       move = "Also, " + obstacle;
     } else if (isOfNode) {
       move =
-          "To move the data with this change, run \"skein node update --move-volumes%s %s\""
+          "To move the data with this change, an admin can run \"skein node update --move-volumes%s %s\""
               .formatted(nodeFlags(oldSpec, node.getSpec()), NodeNames.of(node));
     } else {
       var commands = serviceCommands(first);
       move =
-          "To move the data with this change, run \"%s\"".formatted(String.join(" && ", commands));
+          "To move the data with this change, an admin can run \"%s\""
+              .formatted(String.join(" && ", commands));
       if (commands.size() == 1) {
         move +=
             ", or add the service label %s=%d"

@@ -94,10 +94,8 @@ public final class ConstraintConflicts {
     for (var job : jobs) {
       changes.add(ChangeSets.create(Kinds.VOLUME_JOB, job));
       warnings.add(
-          "%s has begun, and stops %s briefly; follow it with \"skein volume jobs\""
-              .formatted(
-                  VolumeJobs.describe(after, job),
-                  String.join(", ", VolumeGroup.replicas(job.getClaimsList()))));
+          "this moves the volume %s, and stops its replicas briefly; follow it with \"skein volume jobs\""
+              .formatted(String.join(", ", job.getVolumesList())));
     }
     return new AdmissionResult(update.id(), changes, warnings);
   }

@@ -128,6 +128,29 @@ class RenamedServicesTest extends StackWorld {
   }
 
   @Test
+  void aNewStackIsToldOnlyOfTheAnonymousVolumesOfItsOwnServices() throws Rejection {
+    world.node(
+        "a",
+        node -> {
+          for (var name : List.of("shop_db", "shop_pg")) {
+            node.addVolumeClaimsBuilder()
+                .setService(name)
+                .setVolume(name + ".{{.Task.Slot}}.anonymous-6f1c2a9e03b7")
+                .addSlots(1);
+          }
+          return node;
+        });
+    spec("shop_db").getTaskTemplateBuilder().setRuntime("container");
+    container("shop_db").setImage("db");
+
+    assertThat(dryRun().answer().getWarningsList())
+        .filteredOn(warning -> warning.contains("earlier stack"))
+        .singleElement()
+        .asString()
+        .contains("shop_db.1.anonymous");
+  }
+
+  @Test
   void aNewReplicaThatSharesAVolumeDoesNotFollowAConstraintAwayFromIt() throws Rejection {
     create(on("a", writer("web", 1, "data")).setVolumeTogether(true));
     world.nodeState("a", NodeState.NODE_STATE_DOWN).settle();

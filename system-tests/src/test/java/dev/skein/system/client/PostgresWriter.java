@@ -46,7 +46,10 @@ public final class PostgresWriter implements AutoCloseable {
     var command = new ArrayList<>(List.of(Postgres.program("psql").toString(), "-XAt"));
     command.addAll(List.of("-v", "ON_ERROR_STOP=1", "-U", "postgres", "-h", sockets.toString()));
     command.addAll(List.of(words));
-    return new ProcessBuilder(command).redirectErrorStream(true).start();
+    var builder = new ProcessBuilder(command).redirectErrorStream(true);
+    // A frozen server accepts a connection, and never responds.
+    builder.environment().put("PGCONNECT_TIMEOUT", "10");
+    return builder.start();
   }
 
   private List<String> query(String sql) throws IOException, InterruptedException {

@@ -130,11 +130,8 @@ public final class UpdatePlanner implements Planner {
   }
 
   private static boolean isOutOfDate(Service service, SlotHistory history) {
-    if (service.getRevisionsCount() == 0) {
-      return false;
-    }
-    var filling = history.filling();
-    return !filling.isEmpty() && !SpecRevisions.isCurrent(service, filling.getLast());
+    return service.getRevisionsCount() > 0
+        && history.filling().stream().anyMatch(task -> !SpecRevisions.isCurrent(service, task));
   }
 
   private final class Round {

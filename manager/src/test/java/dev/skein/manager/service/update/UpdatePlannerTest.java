@@ -228,6 +228,19 @@ class UpdatePlannerTest {
   }
 
   @Test
+  void aRetryBesideTheOldTaskResumesAnUpdateThatIsNowStopFirst() {
+    var spec = web(1, update().setOrder(UpdateOrder.UPDATE_ORDER_START_FIRST));
+    world.nodes("a").create(spec).work().newArgs("web", "bad").settle();
+    world.report(updated().getFirst(), TaskState.TASK_STATE_REJECTED, "disk full").settle();
+    world.report(updated().getFirst(), TaskState.TASK_STATE_REJECTED, "disk full").settle();
+    assertThat(status().getState()).isEqualTo(UpdateState.UPDATE_STATE_PAUSED);
+
+    world.update("web", ServiceSpec.Builder::clearUpdateConfig).pass(Duration.ofSeconds(6));
+
+    assertThat(world.live("web")).singleElement().matches(task -> task.getSpecVersion() == 2);
+  }
+
+  @Test
   void anOldTaskThatFailsWhileTheUpdateIsPausedComesBackAsItWas() {
     world.nodes("a").create(replicated("web", 2)).work().newArgs("web", "bad");
     world.workExcept(UpdatePlannerTest::isNew);

@@ -7,11 +7,13 @@ import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.manager.session.network.NetworkMembers;
+import dev.skein.manager.volume.plan.VmWorld;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.network.Networks;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.StopStartRequest;
 import dev.skein.proto.v1.Task;
@@ -20,6 +22,7 @@ import dev.skein.proto.v1.UpdateOrder;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.Workload;
 import dev.skein.state.ChangeSets;
+import dev.skein.state.Kinds;
 import java.util.List;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
@@ -93,6 +96,33 @@ final class SlotIdentityTest extends StackWorld {
     assertThat(names(task("db"))).contains(Networks.shortId(db.getId()));
     assertThat(address(task("web"))).isNotEqualTo(address(web));
     assertThat(hostname(task("web"))).isEmpty();
+  }
+
+  @Test
+  void aMachineThatNamesNoVolumeForItsDiskKeepsItsAddress() {
+    var machines = new VmWorld();
+    machines.world.node(
+        "z",
+        node -> {
+          node.getDescriptionBuilder()
+              .addCapabilitiesBuilder()
+              .setName(Networks.OVERLAY_CAPABILITY)
+              .setAvailable(true);
+          return node;
+        });
+    var network = Network.newBuilder().setId("net");
+    network.setVni(4097).getSpecBuilder().setName("net");
+    network.addSubnetsBuilder().setSubnet("10.1.0.0/24").setGateway("10.1.0.1");
+    machines.world.change(ChangeSets.create(Kinds.NETWORK, network.build()));
+    var spec = VmWorld.machine("erp");
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().clearMounts();
+    spec.getTaskTemplateBuilder().addNetworksBuilder().setTarget("net");
+    var old = machines.start(spec);
+
+    var next = machines.world.fail(old).passWorking(ofSeconds(20)).slot("erp", 1);
+
+    assertThat(next.getId()).isNotEqualTo(old.getId());
+    assertThat(address(next)).isEqualTo(address(old));
   }
 
   @Test

@@ -13,6 +13,7 @@ import dev.skein.model.network.Networks;
 import dev.skein.model.replica.ReplicaTraits;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.vm.Vms;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SlotIdentity;
@@ -78,6 +79,7 @@ public final class SlotIdentityPlanner implements Planner {
 
   private static boolean hasIdentity(ClusterState state, Service service) {
     return ReplicaTraits.of(service.getSpec()).hasIdentity()
+        || Vms.keepsDisks(service)
         // Only the claims show the volumes that an image declares.
         || (VolumeLocator.handsOn(state, service) && Replicas.traits(state, service).hasIdentity());
   }

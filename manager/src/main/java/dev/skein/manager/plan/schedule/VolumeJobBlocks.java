@@ -27,8 +27,8 @@ final class VolumeJobBlocks {
         .forEach(jobs::add);
   }
 
-  boolean isEmpty() {
-    return jobs.isEmpty();
+  boolean mayBlock(NodeRequirements requirements) {
+    return !jobs.isEmpty() && !requirements.volumes().isEmpty();
   }
 
   /// Returns why the task must wait, or null if no job blocks it.

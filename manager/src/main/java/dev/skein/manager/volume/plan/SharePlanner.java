@@ -4,6 +4,7 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
 import dev.skein.manager.plan.schedule.NodeRequirements;
+import dev.skein.manager.volume.state.SharePaths;
 import dev.skein.manager.volume.state.Shares;
 import dev.skein.model.volume.DataMount;
 import dev.skein.model.volume.NetworkMounts;
@@ -14,6 +15,7 @@ import dev.skein.proto.v1.SpecRevision;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -21,8 +23,8 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 
-/// Records on each service which of its mounts the nodes report as [Shares], and releases the
-/// claims on them. Runs before the planners that claim data and place tasks.
+/// Records which mounts the nodes report as [Shares], on each service and in [SharePaths], and
+/// releases the claims on them. Runs before the planners that claim data and place tasks.
 public final class SharePlanner implements Planner {
   /// The reports that name a share, by node. Derived from the state.
   private final Map<String, NodeShares> reports = new HashMap<>();
@@ -39,19 +41,24 @@ public final class SharePlanner implements Planner {
     }
     var nodes = new TreeSet<>(dirty.nodes());
     var distinct = services.isEmpty() ? Set.<NodeShares>of() : Set.copyOf(reports.values());
+    var hasShares = !reports.isEmpty() || state.clusterOrEmpty().getSharePathsCount() > 0;
+    var changed = new ArrayList<Service>();
     for (var id : services) {
       var service = state.service(id);
-      if (service == null || (reports.isEmpty() && service.getSharesCount() == 0)) {
+      if (service == null || (!hasShares && service.getSharesCount() == 0)) {
         continue;
       }
       var shares = sharesOf(state, service, distinct);
       if (!shares.equals(service.getSharesList())) {
-        plan.update(service.toBuilder().clearShares().addAllShares(shares).build());
+        changed.add(service.toBuilder().clearShares().addAllShares(shares).build());
       } else if (!shares.isEmpty() && dirty.services().contains(id)) {
         // Only now, because a plan's changes may be committed one by one.
         nodes.addAll(reports.keySet());
       }
     }
+    // The paths first, because only a change of a service's shares records them.
+    recordPaths(state, changed, plan);
+    changed.forEach(plan::update);
     for (var id : nodes) {
       var node = reports.containsKey(id) ? state.node(id) : null;
       if (node != null) {
@@ -59,6 +66,18 @@ public final class SharePlanner implements Planner {
       }
     }
     return plan.build();
+  }
+
+  private static void recordPaths(ClusterState state, List<Service> services, Plan.Builder plan) {
+    var shares =
+        services.stream()
+            .flatMap(service ->
+                mountsOf(service).filter(it -> service.getSharesList().contains(it.source())))
+            .toList();
+    var cluster = SharePaths.addPaths(state, shares);
+    if (cluster != null) {
+      plan.update(cluster);
+    }
   }
 
   /// Returns whether the node's report has changed.
@@ -77,6 +96,7 @@ public final class SharePlanner implements Planner {
     return mountsOf(service)
         .filter(mount ->
             service.getSharesList().contains(mount.source())
+                || SharePaths.contains(state, mount)
                 || reports.stream().anyMatch(report -> NetworkMounts.contains(report, mount)))
         .filter(mount ->
             Shares.isReported(

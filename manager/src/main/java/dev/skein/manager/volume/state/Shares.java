@@ -114,8 +114,8 @@ public final class Shares {
   }
 
   /// Whether the nodes' reports make the mount a share of the service. The nodes on which the
-  /// service uses it decide. Before the first start, any node that the service may use does, unless
-  /// such a node has local data there.
+  /// service uses it decide. Before the first start, any node that the service may use does, or else
+  /// [SharePaths], unless such a node has local data there.
   ///
   /// A share stays one when nodes lose it. Only `--volume-roaming` lets a replica start on a local
   /// directory instead, and that start ends it.
@@ -128,7 +128,8 @@ public final class Shares {
       return true;
     }
     var mounted = state.nodes().values().stream().filter(it -> isMounted(it, mount)).toList();
-    if (mounted.isEmpty() && !wasReported) {
+    var isKnown = SharePaths.contains(state, mount);
+    if (mounted.isEmpty() && !wasReported && !isKnown) {
       return false;
     }
     var users = users(state, service, mount);
@@ -136,7 +137,7 @@ public final class Shares {
       return users.stream().anyMatch(node -> isMounted(node, mount));
     }
     return wasReported
-        || (mounted.stream().anyMatch(allowed)
+        || ((isKnown || mounted.stream().anyMatch(allowed))
             && VolumeClaimHolders.of(state).stream()
                 .noneMatch(node -> hasLocalData(node, mount) && allowed.test(node)));
   }

@@ -108,6 +108,46 @@ class SharePlannerTest {
     assertThat(claims()).containsExactly("/mnt/nas");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"app", "old"})
+  void aPathRemainsAShareAfterItsServiceIsRemoved(String formerName) {
+    report("a", NAS).create(app("/mnt/nas/app").setName(formerName)).work();
+    world.removeService(formerName).work();
+
+    report("a", NOTHING).changeLeader().create(app("/mnt/nas/app")).passWorking(LONG);
+    assertThat(nodes()).isEmpty();
+    assertThat(world.slot("app", 1).getStatus().getErr())
+        .contains("network share not mounted on 1 node", "--volume-roaming app");
+
+    report("a", NAS).work();
+    assertThat(nodes()).containsExactly("a");
+  }
+
+  @Test
+  void aFormerShareThatBecameALocalDirectoryStaysOne() {
+    report("a", NAS).create(app("/mnt/nas").setName("first")).work().removeService("first").work();
+    report("a", NOTHING).create(app("/mnt/nas").setName("second")).work();
+    world.update("second", spec -> spec.setVolumeRoaming(true)).work();
+    assertThat(world.running("second")).hasSize(1);
+
+    world.removeService("second").work().create(app("/mnt/nas")).passWorking(LONG);
+
+    assertThat(nodes()).containsExactly("a");
+  }
+
+  @Test
+  void theOldestUnusedSharesAreForgottenAtTheLimit() {
+    report("a", NAS).create(app("/mnt/nas/app")).work();
+    var prefix = "/mnt/nas/" + "x".repeat(2_000);
+    for (var i = 0; i < 40; i++) {
+      world.create(app(prefix + i).setName("s" + i)).work().removeService("s" + i).work();
+    }
+
+    assertThat(world.state().clusterOrEmpty().getSharePathsList())
+        .contains("/mnt/nas/app", prefix + 39)
+        .doesNotContain(prefix + 0);
+  }
+
   @Test
   void aPathThatIsAShareOnlyOnAnotherNodeStaysPinned() {
     report("a", NOTHING).create(app("/mnt/nas")).work();

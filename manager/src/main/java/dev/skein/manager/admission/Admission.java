@@ -26,6 +26,7 @@ import dev.skein.manager.volume.admission.SharingRules;
 import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.manager.volume.placement.ConstraintConflicts;
 import dev.skein.manager.volume.placement.DataRequests;
+import dev.skein.manager.volume.placement.VolumesInUse;
 import dev.skein.model.access.Principals;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ChangeSet;
@@ -151,8 +152,12 @@ public final class Admission {
       OmittedMounts.checkChange(state, after, service.getSpec().getName());
     }
     switch (mutation) {
-      case Mutation.UpdateService update when bringsSpec ->
-          ConstraintConflicts.requireNoNew(state, after, update.now());
+      case Mutation.CreateService create ->
+          VolumesInUse.requireReachable(state, after, admitted.id(), mutation, create.now());
+      case Mutation.UpdateService update when bringsSpec -> {
+        ConstraintConflicts.requireNoNew(state, after, update.now());
+        VolumesInUse.requireReachable(state, after, admitted.id(), mutation, update.now());
+      }
       case Mutation.UpdateNode update ->
           ConstraintConflicts.requireNoNew(state, after, update.now());
       default -> {}

@@ -7,6 +7,8 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.admission.OmittedMounts;
 import dev.skein.manager.volume.placement.ConstraintConflicts;
+import dev.skein.manager.volume.placement.VolumesInUse;
+import dev.skein.manager.volume.state.SharingAdvice;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DeployStackResponse;
@@ -51,7 +53,10 @@ final class DeploymentReview {
     if (!isRollback) {
       ConstraintConflicts.requireNoNew(before, after.state(), deployed.now());
       for (var service : Stacks.definition(after.state(), Stacks.latest(stack)).getServicesList()) {
-        OmittedMounts.checkChange(before, after.state(), service.getSpec().getName());
+        var name = service.getSpec().getName();
+        OmittedMounts.checkChange(before, after.state(), name);
+        VolumesInUse.requireReachable(
+            before, after.state(), name, SharingAdvice.Client.COMPOSE, deployed.now());
       }
     }
     var pruned = isRollback ? List.<String>of() : Stacks.latest(stack).getRemovalsList();

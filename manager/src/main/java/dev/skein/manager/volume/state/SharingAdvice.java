@@ -34,7 +34,8 @@ public final class SharingAdvice {
         .formatted(separate, describeShared(spec, client));
   }
 
-  private static String describeSeparate(ServiceSpec spec, Client client) {
+  /// Returns the instruction that declares a volume for each replica.
+  public static String describeSeparate(ServiceSpec spec, Client client) {
     var flag = "--replicas-max-per-node 1";
     var key = "deploy.placement.max_replicas_per_node: 1";
     return client == Client.COMPOSE ? "set " + key : describe(spec, client, flag, key);

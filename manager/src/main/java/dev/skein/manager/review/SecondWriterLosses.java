@@ -9,11 +9,11 @@ import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.StartFirstWriters;
 import dev.skein.manager.volume.state.WrittenFiles;
-import dev.skein.model.image.ImageName;
 import dev.skein.model.replica.VolumeSharing;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.DataMount;
+import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
@@ -34,8 +34,8 @@ final class SecondWriterLosses {
   }
 
   /// Finds a service that runs the same program on a running single writer's data, as after a
-  /// rename with Docker's client or a repeated command. Services that share their files on purpose
-  /// run different programs.
+  /// rename with Docker's client, a repeated command or a trial of the next version. Services that
+  /// share their files on purpose run different [programs][Program].
   private static Stream<Loss> ofCopy(ClusterState after, ChangedService changed) {
     var service = changed.is();
     var spec = service.getSpec();
@@ -54,8 +54,8 @@ final class SecondWriterLosses {
                     Losses.of(
                         LOSS_TYPE_SECOND_WRITER,
                         spec.getName(),
-                        "service %s is a copy of %s, which still writes to the %s: if you have"
-                            + " renamed it, remove the service %s first",
+                        "service %s runs the same program as %s, which still writes to the %s:"
+                            + " to replace it, remove the service %s first",
                         spec.getName(),
                         other.getSpec().getName(),
                         mount.describe(),
@@ -69,13 +69,17 @@ final class SecondWriterLosses {
     if (tasks.isEmpty()
         || !ServiceStates.getsTasks(other)
         || VolumeSharing.maxSlots(other.getSpec()) == 0
-        || !program(other.getSpec()).equals(program(spec))) {
+        || !Program.of(container(other.getSpec())).isSameAs(Program.of(container(spec)))) {
       return false;
     }
     var stack = Stacks.owner(spec);
     if (!stack.isEmpty() && stack.equals(Stacks.owner(other.getSpec()))) {
-      // One file may give the same program different roles on shared files.
-      return changed.was() == null && settings(other.getSpec()).equals(settings(spec));
+      if (changed.was() == null && settings(other.getSpec()).equals(settings(spec))) {
+        return true;
+      } else if (invocation(other.getSpec()).equals(invocation(spec))) {
+        // One file may give the same image and command different roles on shared files.
+        return false;
+      }
     }
     var requirements = NodeRequirements.of(changed.is());
     return StartFirstWriters.findSingleWriterMounts(state, other.getSpec()).stream()
@@ -86,13 +90,13 @@ final class SecondWriterLosses {
                 .anyMatch(requirements::constraintsHold));
   }
 
-  private static List<Object> program(ServiceSpec spec) {
-    var container = spec.getTaskTemplate().getContainerSpec();
-    var image = container.getImage();
-    return List.of(
-        ImageName.isValid(image) ? ImageName.parse(image).fullRepository() : image,
-        container.getCommandList(),
-        container.getArgsList());
+  private static ContainerSpec container(ServiceSpec spec) {
+    return spec.getTaskTemplate().getContainerSpec();
+  }
+
+  private static List<Object> invocation(ServiceSpec spec) {
+    var container = container(spec);
+    return List.of(container.getImage(), container.getCommandList(), container.getArgsList());
   }
 
   private static List<Object> settings(ServiceSpec spec) {

@@ -8,6 +8,8 @@ import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.ServiceSpec;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -19,7 +21,12 @@ class DroppedMountsTest {
   private final World world = VolumeWorld.create("z");
 
   private void start(String kind) {
+    start(kind, _ -> {});
+  }
+
+  private void start(String kind, Consumer<ServiceSpec.Builder> edit) {
     var spec = VolumeWorld.stateful("db", "data");
+    edit.accept(spec);
     var mount = spec.getTaskTemplateBuilder().getContainerSpecBuilder().getMountsBuilder(0);
     mount.setTarget("/data");
     switch (kind) {
@@ -79,6 +86,28 @@ class DroppedMountsTest {
   void droppingAMountWithoutDataOfItsOwnNeedsNone(String kind) {
     start(kind);
     assertThat(needingConsent(ContainerSpec.Builder::clearMounts)).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"volume, 1", "path, 1", "share, 1", "empty, 0", "reader, 0", "roaming, 0"})
+  void aGlobalServiceFollowsTheSameRule(String kind, int losses) {
+    start(kind, spec -> spec.getModeBuilder().getGlobalBuilder());
+    assertThat(needingConsent(ContainerSpec.Builder::clearMounts)).hasSize(losses);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"volume", "path", "share"})
+  void dataCountsAtZeroReplicas(String kind) {
+    start(kind);
+    world.scale("db", 0).passWorking(Duration.ofMinutes(5));
+    assertThat(needingConsent(ContainerSpec.Builder::clearMounts)).hasSize(1);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"path", "share"})
+  void roamingDoesNotMakeAShareDisposable(String kind) {
+    start(kind, spec -> spec.setVolumeRoaming(true));
+    assertThat(needingConsent(ContainerSpec.Builder::clearMounts)).hasSize(1);
   }
 
   @Test

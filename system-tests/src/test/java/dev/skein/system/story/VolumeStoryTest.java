@@ -153,7 +153,7 @@ final class VolumeStoryTest {
         --dns-option ndots:2 --sysctl kernel.msgmax=1 --ulimit nofile=1:2 \
         --mount type=tmpfs,dst=/t,tmpfs-size=1m,tmpfs-mode=1770 \
         --mount type=bind,src=/etc,dst=/e,ro,bind-propagation=rslave \
-        --mount src=v,dst=/v,volume-opt=type=nfs,volume-opt=device=:/x,'"volume-opt=o=addr=n,rw"' \
+        --mount src=v,dst=/v,ro,volume-opt=type=nfs,volume-opt=device=:/x,'"volume-opt=o=addr=n,rw"' \
         --name ? ?\
         """;
     var update =

@@ -65,9 +65,9 @@ public final class VolumesInUse {
       var home = findExcludedData(after, service, mount);
       if (home != null
           && (old == null || !wasApart(before, old, mount))
-          && !(client == SharingAdvice.Client.CREATE && isSameDeployment(after, service, home, now))) {
-        throw Rejection.precondition(
-            "%s", describeRefusal(after, service, home, client, now));
+          && !(client == SharingAdvice.Client.CREATE
+              && isSameDeployment(after, service, home, now))) {
+        throw Rejection.precondition("%s", describeRefusal(after, service, home, client, now));
       }
     }
   }

@@ -114,8 +114,8 @@ public final class Shares {
   }
 
   /// Whether the nodes' reports make the mount a share of the service. The nodes on which the
-  /// service uses it decide. Before the first start, any node that the service may use does, or else
-  /// [SharePaths], unless such a node has local data there.
+  /// service uses it decide. Before the first start, any node that the service may use does, or
+  /// else [SharePaths], unless such a node has local data there.
   ///
   /// A share stays one when nodes lose it. Only `--volume-roaming` lets a replica start on a local
   /// directory instead, and that start ends it.

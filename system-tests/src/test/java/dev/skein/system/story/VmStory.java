@@ -525,7 +525,7 @@ abstract class VmStory extends ContainerLabStory {
     inside("box", "echo later >/note");
     assertRootSurvives("volume restore --repository roots box --overwrite");
 
-    skein("service update --keep-disk-rm --volume-discard box");
+    skein("service update --keep-disk-rm --volume-discard --accept-losses data box");
     running("box");
     awaitInside("box", "test ! -e /note && echo written >/note && rm -f /bin/vi /etc/passwd", "");
     assertThat(warnings("service rm box")).contains("skein volume recover box.1 VOLUME");

@@ -204,6 +204,101 @@ final class ClusteredWorkloadTest extends StackWorld {
     assertThat(membersAt(1)).hasSize(2);
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1, 2})
+  void theFirstReplicaIsWatchedAloneWhateverTheParallelism(int parallelism) throws Rejection {
+    var id = deployRedis(parallelism);
+
+    world.newArgs(id, "new").work().passWorking(ofSeconds(1));
+    assertThat(world.at(id, 2)).hasSize(1);
+    world.fail(world.at(id, 1).getFirst()).pass(ofSeconds(1));
+    assertThat(world.at(id, 2)).hasSize(1);
+
+    world.passWorking(ofMinutes(2));
+    assertThat(world.at(id, 2)).hasSize(3);
+  }
+
+  @Test
+  void replicasWithoutAMajorityAreRepairedTogether() throws Rejection {
+    var id = deployRedis(1);
+    world.at(id, 1).forEach(world::fail);
+
+    world.newArgs(id, "new").settle();
+
+    assertThat(world.at(id, 2)).hasSize(3);
+  }
+
+  private String deployRedis(int parallelism) throws Rejection {
+    var redis = spec("redis").setWorkload(Workload.WORKLOAD_CLUSTERED);
+    redis.getModeBuilder().getReplicatedBuilder().setReplicas(3);
+    redis.getUpdateConfigBuilder().setParallelism(parallelism).getMonitorBuilder().setSeconds(5);
+    deployed();
+    return service("redis").getId();
+  }
+
+  @Test
+  void aMemberThatWasDownBeforeItsUpdateDoesNotGetAFailedRevision() throws Rejection {
+    deployed();
+    world.newArgs(service("etcd1").getId(), "new").work();
+    world.fail(task("etcd1")).fail(task("etcd2")).settle();
+
+    world.newArgs(service("etcd2").getId(), "new").pass(ofSeconds(1));
+
+    assertThat(membersAt(2)).containsExactly("etcd1");
+    assertThat(service("etcd2").getUpdateStatus().getMessage())
+        .contains("paused because the update of etcd1");
+  }
+
+  @Test
+  void aRevisionThatFailsWithoutAQuorumStillRepairsTheOtherMembers() throws Rejection {
+    deployed();
+    tasks().forEach(world::fail);
+    world.newArgs(service("etcd1").getId(), "new").settle();
+    world.fail(task("etcd1")).settle();
+
+    world.newArgs(service("etcd2").getId(), "new").settle();
+
+    assertThat(membersAt(2)).containsExactly("etcd1", "etcd2");
+  }
+
+  @Test
+  void aMemberThatGoesDownDuringARepairJoinsIt() throws Rejection {
+    deployed();
+    tasks().forEach(task -> reportFailedChecks(task, 4));
+    updateAll();
+    world.pass(ofSeconds(30));
+
+    world.fail(task(membersAt(1).getFirst())).settle();
+
+    assertThat(membersAt(2)).hasSize(2);
+  }
+
+  @Test
+  void anotherUpdateOfTheFirstMemberPausesTheWaitingUpdates() throws Rejection {
+    deployed();
+    updateAll();
+    world.pass(ofSeconds(1));
+    var first = membersAt(2).getFirst();
+
+    world.newArgs(service(first).getId(), "fixed").passWorking(ofMinutes(2));
+
+    assertThat(membersAt(1))
+        .hasSize(2)
+        .allMatch(name -> service(name).getUpdateStatus().getMessage().contains(first));
+  }
+
+  @Test
+  void anotherUpdateOfAllMembersCompletes() throws Rejection {
+    deployed();
+    updateAll();
+    world.pass(ofSeconds(1));
+
+    MEMBERS.forEach(name -> container(name).addEnv("FIXED=1"));
+    deployed();
+
+    assertThat(membersAt(3)).hasSize(3);
+  }
+
   @Test
   void noMemberStopsWhileAnotherFailsItsHealthCheck() throws Rejection {
     deployed();

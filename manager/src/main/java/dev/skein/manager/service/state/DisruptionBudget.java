@@ -141,6 +141,16 @@ public final class DisruptionBudget {
     return unavailable;
   }
 
+  /// How many replicas may be missing at once.
+  public long limit() {
+    return unavailableMax;
+  }
+
+  /// Whether more than half of the replicas are healthy.
+  public boolean hasHealthyMajority() {
+    return available.size() - failing.size() > unavailable;
+  }
+
   /// Returns a slot that uses up the budget, or null if all replicas serve.
   public @Nullable Slot disrupted() {
     return disrupted;

@@ -1,22 +1,31 @@
 package dev.skein.manager.service.update;
 
 import dev.skein.common.time.Times;
+import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.manager.service.successor.Successors;
 import dev.skein.manager.service.successor.Successors.Reason;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.UpdateCode;
+import dev.skein.proto.v1.UpdateStatus;
 import dev.skein.state.ClusterState;
 import dev.skein.state.SpecRevisions;
 import java.time.Instant;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Decides when an update may replace a healthy member of a clustered workload. The services of a
-/// group update one after the other, so that a bad revision is noticed before it reaches a second.
+/// Decides when an update may replace a member of a clustered workload. The services of a group
+/// update one after the other, so that a bad revision is noticed before it reaches a second.
+///
+/// An update that replaces a member while a majority is healthy is a *trial* of its revision, and
+/// even members that are down wait for the result. Without that majority, any revision may fail for
+/// lack of a quorum. The update is then a *repair*, and replaces all members that are down at once.
 final class MemberTurns {
   private MemberTurns() {}
 
@@ -43,25 +52,62 @@ final class MemberTurns {
         : "%s, a member of the same cluster, is not ready".formatted(disrupted.name(state, owner));
   }
 
-  /// Returns what the update waits for even with its members that are down, or null. A member that
-  /// went down while the update waited for its turn restarts with its working revision. One that
-  /// was down already is replaced at once, because the update may be its fix.
-  static @Nullable String holdsAll(ClusterState state, Service service) {
-    return awaitsFirstTurn(state, service) ? earlierUpdate(state, service) : null;
+  /// Returns the trial in another service that even members that are down wait for, or null. They
+  /// restart with their working revision meanwhile. A rollback waits for none.
+  static @Nullable String findAwaitedTrial(ClusterState state, Service service) {
+    return findPreceding(state, service).stream()
+        .filter(other -> other.getUpdateStatus().getIsTrial())
+        .map(MemberTurns::describeUnfinished)
+        .findFirst()
+        .orElse(null);
   }
 
-  /// Whether the update has had to wait, and has replaced nothing. A rollback never counts.
+  /// Whether the service's update is a repair.
+  static boolean isRepair(ClusterState state, Service service) {
+    return WorkloadGroups.isClustered(service)
+        && !service.getUpdateStatus().getIsTrial()
+        && !DisruptionBudget.of(state, service).hasHealthyMajority();
+  }
+
+  /// Records in the status whether the update is a trial, and which updates it waits for.
+  ///
+  /// @param beginsTrial whether the update has just replaced a member, and is no repair
+  static UpdateStatus recordTurn(
+      ClusterState state, Service service, UpdateStatus status, boolean beginsTrial) {
+    if (!WorkloadGroups.isClustered(service)
+        || FeatureLevels.level(state.cluster()) < Feature.FEATURE_SAFE_DEFAULTS_VALUE) {
+      return status;
+    }
+    var changed = status.toBuilder().setIsTrial(status.getIsTrial() || beginsTrial).clearFollows();
+    findPreceding(state, service)
+        .forEach(other -> changed.putFollows(other.getId(), other.getSpecVersion()));
+    return changed.build();
+  }
+
+  /// Whether the update belongs to a group, and has replaced nothing. A rollback never counts.
   private static boolean awaitsFirstTurn(ClusterState state, Service service) {
     return WorkloadGroups.isGrouped(service)
-        && service.getUpdateStatus().hasWaitingSince()
         && !UpdateStates.isRestored(state, service)
         && !hasBegun(state, service);
+  }
+
+  /// Returns the services whose updates have begun while this one awaits its first turn.
+  private static List<Service> findPreceding(ClusterState state, Service service) {
+    return awaitsFirstTurn(state, service)
+        ? WorkloadGroups.members(state, service).stream()
+            .filter(other -> goesFirst(state, other, service))
+            .toList()
+        : List.of();
+  }
+
+  private static String describeUnfinished(Service other) {
+    return describe(other, UpdateStates.isPaused(other) ? "is paused" : "has not finished");
   }
 
   private static @Nullable String earlierUpdate(ClusterState state, Service service) {
     for (var other : WorkloadGroups.members(state, service)) {
       if (goesFirst(state, other, service)) {
-        return describe(other, UpdateStates.isPaused(other) ? "is paused" : "has not finished");
+        return describeUnfinished(other);
       }
     }
     return null;
@@ -73,16 +119,22 @@ final class MemberTurns {
         .formatted(other.getSpec().getName(), progress);
   }
 
-  /// Returns a service of the group whose update is paused while this one waits for its turn, or
-  /// null. This one must pause too, or it would go ahead as soon as the other is changed again.
-  static @Nullable Service pausedBefore(ClusterState state, Service service) {
-    if (!awaitsFirstTurn(state, service)) {
+  /// Describes an update that this one has waited for and that is paused or will never complete, or
+  /// returns null. This one must then pause, or it would go ahead once the other is healthy again.
+  static @Nullable String findInterruption(ClusterState state, Service service) {
+    var follows = service.getUpdateStatus().getFollowsMap();
+    if (follows.isEmpty() || !awaitsFirstTurn(state, service)) {
       return null;
     }
-    return WorkloadGroups.members(state, service).stream()
-        .filter(other -> UpdateStates.isPaused(other) && goesFirst(state, other, service))
-        .findFirst()
-        .orElse(null);
+    for (var other : WorkloadGroups.members(state, service)) {
+      var version = follows.get(other.getId());
+      if (version != null && version != other.getSpecVersion()) {
+        return describe(other, "was replaced before it had finished");
+      } else if (version != null && UpdateStates.isPaused(other)) {
+        return describeUnfinished(other);
+      }
+    }
+    return null;
   }
 
   /// Whether another service of the group is being updated first. That update has its own deadline.
@@ -111,7 +163,7 @@ final class MemberTurns {
         || service.getUpdateStatus().getMessageCode() == UpdateCode.UPDATE_CODE_MANUAL_ROLLBACK;
   }
 
-  /// Several updates can have begun, because members that are down are replaced at once.
+  /// Several updates can have begun, because a repair replaces members that are down at once.
   private static boolean goesFirst(ClusterState state, Service other, Service service) {
     return !other.getId().equals(service.getId())
         && hasBegun(state, other)

@@ -5,6 +5,7 @@ import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.plan.schedule.SuccessorTrial;
 import dev.skein.manager.route.state.RouteReadiness;
+import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.HeldCapacity;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.Slot;
@@ -233,9 +234,15 @@ final class RolloutProgress {
         watched++;
       }
     }
-    return survived >= rollout.parallelism()
-        ? Long.MAX_VALUE
-        : rollout.parallelism() - survived - watched;
+    var batch = firstBatch(rollout);
+    return survived >= batch ? Long.MAX_VALUE : batch - survived - watched;
+  }
+
+  /// A cluster risks no more members than it can spare, whatever the parallelism.
+  private long firstBatch(Rollout rollout) {
+    return WorkloadGroups.isClustered(service.service())
+        ? Math.clamp(DisruptionBudget.of(state, service.service()).limit(), 1, rollout.parallelism())
+        : rollout.parallelism();
   }
 
   /// The number of slots already replaced.

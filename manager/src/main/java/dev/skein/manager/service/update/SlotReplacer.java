@@ -39,14 +39,16 @@ final class SlotReplacer {
   private final Plan.Builder plan;
   private final Instant now;
   private final boolean isRestored;
+  private final boolean isRepair;
+  private boolean beginsTrial;
   private boolean lacksPlaces;
   private SuccessorTrial.@Nullable Successor stuck;
 
   /// What keeps an update with no replacement under way from continuing.
   ///
   /// @param placeless number of slots whose successor has no place, or lacks its images
-  /// @param reason says that of the first such slot, or else which member of a clustered workload
-  ///   the update waits for; empty if there is neither
+  /// @param reason says that of the first such slot, or else why the update may stop no task; may
+  ///   be empty
   /// @param isOverBudget whether the disruption budget keeps a slot from being replaced
   /// @param isFinal whether the update has failed, without a wait for its deadline
   record Obstacles(int placeless, String reason, boolean isOverBudget, boolean isFinal) {
@@ -80,6 +82,7 @@ final class SlotReplacer {
     this.plan = plan;
     this.now = now;
     this.isRestored = UpdateStates.isRestored(state, service);
+    this.isRepair = MemberTurns.isRepair(state, service);
   }
 
   /// Replaces as many slots as are allowed now, up to the limit of a round. This round's changes
@@ -89,6 +92,8 @@ final class SlotReplacer {
   Obstacles replaceNext(RolloutProgress slots, long mayRisk) {
     var underWay = slots.underWay(rollout);
     var places = Math.min(REPLACED_PER_ROUND, rollout.places(slots.replaced(), underWay));
+    var repairs = Math.min(REPLACED_PER_ROUND, rollout.canariesLeft(slots.replaced()));
+    var isTrial = WorkloadGroups.isClustered(service) && !isRepair && !isRestored;
     var pending = new ArrayList<SlotHistory>();
     var begun = 0;
     var fetching = 0;
@@ -99,7 +104,7 @@ final class SlotReplacer {
       return obstacles;
     }
     var awaitsFetches = obstacles.placeless() > 0;
-    var awaitedByAll = MemberTurns.holdsAll(state, service);
+    var awaitedByAll = MemberTurns.findAwaitedTrial(state, service);
     for (var history : slots.outOfDate()) {
       if (awaitedByAll != null && serving(history) == null) {
         obstacles = obstacles.awaiting(awaitedByAll);
@@ -108,10 +113,11 @@ final class SlotReplacer {
       if (awaitsFetches && (!isRestored || protectedTask(history) != null)) {
         continue;
       }
-      if (begun + fetching == places) {
+      var isRepaired = isRepair && serving(history) == null;
+      if (begun + fetching >= (isRepaired ? repairs : places)) {
         return underWay + begun > 0 ? Obstacles.NONE : obstacles;
       }
-      if (begun + fetching >= mayRisk && serving(history) != null) {
+      if (begun + fetching >= mayRisk && (isTrial || serving(history) != null)) {
         awaitsFirstBatch = true;
         continue;
       }
@@ -151,6 +157,7 @@ final class SlotReplacer {
           plan.create(replace(history).build());
         }
         begun++;
+        beginsTrial |= isTrial;
       }
     }
     if (awaitsFirstBatch && fetching == 0) {
@@ -229,13 +236,21 @@ final class SlotReplacer {
     }
   }
 
-  /// Takes the slot's share of the budget and returns null, or returns what a clustered workload
-  /// waits for, or "" if another service's budget is used up.
+  /// Takes the slot's share of the budget and returns null, or returns what the update waits for, or
+  /// "" if the replicas that are down have used up the budget of a service that is not clustered.
   private @Nullable String takeTurn(Task task) {
     if (WorkloadGroups.isClustered(service)) {
       return MemberTurns.take(state, service, task, successors);
     }
-    return successors.takeBudget(Reason.UPDATE, service, task) ? null : "";
+    if (successors.takeBudget(Reason.UPDATE, service, task)) {
+      return null;
+    }
+    return successors.budget(service).limit() == 0
+        ? ("%s has data in an anonymous volume and must stop first, but --max-unavailable is 0:"
+                + " raise it, or allow two writers with \"skein service update --force"
+                + " --accept-losses second-writer %s\"")
+            .formatted(Slot.of(task).name(state, service), service.getSpec().getName())
+        : "";
   }
 
   /// After [#replaceNext] has returned obstacles: the first successor that lacks only a place.
@@ -248,6 +263,11 @@ final class SlotReplacer {
     trial.take(place);
     var successor = replace(SlotHistory.of(place.successor().gone()));
     plan.create(HeldCapacity.hold(successor, place.node().getId()).build());
+  }
+
+  /// Whether [#replaceNext] has replaced a member in a [trial][MemberTurns] of the revision.
+  boolean beginsTrial() {
+    return beginsTrial;
   }
 
   /// Whether [#replaceNext] has met a slot whose successor has no place.

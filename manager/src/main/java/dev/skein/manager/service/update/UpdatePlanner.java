@@ -143,6 +143,8 @@ public final class UpdatePlanner implements Planner {
     private final Successors successors;
     // The updates that can't continue for lack of a place, by the ids of their services.
     private final Map<String, SlotReplacer> stuck = new TreeMap<>();
+    // The ids of the services whose updates try their revision on a cluster's member in this round.
+    private final Set<String> trials = new HashSet<>();
 
     Round(ClusterState state, Instant now) {
       this.state = state;
@@ -186,16 +188,16 @@ public final class UpdatePlanner implements Planner {
           && stopFor(" because " + MemberTurns.describe(member, "has failed"), service, rollout)) {
         return;
       }
-      var paused = MemberTurns.pausedBefore(state, service);
-      if (paused != null) {
-        pause(service, rollout, " because " + MemberTurns.describe(paused, "is paused"));
+      var interruption = MemberTurns.findInterruption(state, service);
+      if (interruption != null) {
+        pause(service, rollout, " because " + interruption);
         return;
       }
       if (slots.isHolding(rollout)) {
         hold(service, slots);
       } else {
         var obstacles = replaceNext(service, slots, rollout, failed, begunAt);
-        var status = withWait(service.getUpdateStatus(), obstacles);
+        var status = withTurn(service, withWait(service.getUpdateStatus(), obstacles));
         var since = status.hasWaitingSince() ? Times.instant(status.getWaitingSince()) : begunAt;
         if (obstacles.isFinal()
             || (!obstacles.equals(SlotReplacer.Obstacles.NONE)
@@ -219,7 +221,7 @@ public final class UpdatePlanner implements Planner {
     /// Ends the wait of an update that can replace no further slot.
     private void giveUp(
         Service service, Rollout rollout, SlotReplacer.Obstacles obstacles, int failed, int slots) {
-      if (obstacles.isOverBudget() && WorkloadGroups.isClustered(service)) {
+      if (obstacles.isOverBudget() && !obstacles.reason().isEmpty()) {
         pause(service, rollout, " because " + obstacles.reason());
         return;
       }
@@ -252,6 +254,10 @@ public final class UpdatePlanner implements Planner {
       return changed.setWaiting(obstacles.reason()).build();
     }
 
+    private UpdateStatus withTurn(Service service, UpdateStatus status) {
+      return MemberTurns.recordTurn(state, service, status, trials.contains(service.getId()));
+    }
+
     /// Returns when the update began or was resumed. If that is in the future, because a clock was
     /// set back, all failures of the revision count.
     private Instant begunAt(Service service) {
@@ -261,7 +267,7 @@ public final class UpdatePlanner implements Planner {
 
     private void report(Service service, UpdateStatus.Builder status) {
       plan.update(
-          service.toBuilder().setUpdateStatus(status.clearWaiting().clearWaitingSince()).build());
+          service.toBuilder().setUpdateStatus(status.clearWaiting().clearWaitingSince().clearFollows()).build());
     }
 
     private void begin(Service service, SlotReplacer.Obstacles obstacles) {
@@ -271,7 +277,8 @@ public final class UpdatePlanner implements Planner {
               .setStartedAt(Times.timestamp(now))
               .setMessage("update in progress")
               .build();
-      plan.update(service.toBuilder().setUpdateStatus(withWait(status, obstacles)).build());
+      status = withTurn(service, withWait(status, obstacles));
+      plan.update(service.toBuilder().setUpdateStatus(status).build());
     }
 
     /// Reports that the canaries run and that the user must decide.
@@ -390,6 +397,9 @@ public final class UpdatePlanner implements Planner {
       var obstacles = replacer.replaceNext(slots, slots.mayRisk(rollout, failed, since));
       if (WorkloadGroups.isGrouped(service)) {
         queued.add(service.getId());
+      }
+      if (replacer.beginsTrial()) {
+        trials.add(service.getId());
       }
       if (replacer.lacksPlaces()) {
         waiting.add(service.getId());

@@ -75,7 +75,6 @@ final class DataOracle {
     final SimulatedWorker node;
     final Instant startedAt;
     final Map<SimulatedMount, DataSet> mounts = new LinkedHashMap<>();
-    boolean wasStopped;
 
     Writer(AssignedTask assigned, SimulatedWorker node, Instant startedAt) {
       this.task = assigned.getTask();
@@ -131,13 +130,13 @@ final class DataOracle {
   }
 
   /// The first writes to an anonymous volume count only once its node could report them, unless
-  /// Skein itself has stopped the task.
+  /// that node has been connected all along.
   private static boolean mayBeMissed(DataSet data, SimulatedMount mount) {
     var last = data.lastWriter;
     return last != null
         && !mount.directory().equals(data.lastDirectory)
         && !data.isReported
-        && !(last.wasStopped && last.node.isConnectedSince(last.startedAt));
+        && !last.node.isConnectedSince(last.startedAt);
   }
 
   private static boolean declaresVolumeEach(TaskSpec spec) {
@@ -153,14 +152,6 @@ final class DataOracle {
           writer,
           mount.describe(),
           other.lastWriter);
-    }
-  }
-
-  /// Records that the node stops a running task because the leader wants that.
-  void recordStop(String taskId) {
-    var writer = writers.get(taskId);
-    if (writer != null) {
-      writer.wasStopped = true;
     }
   }
 

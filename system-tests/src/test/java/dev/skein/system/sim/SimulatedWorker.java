@@ -790,12 +790,7 @@ final class SimulatedWorker {
               taskId,
               new TaskEvent.NextImagesFetched(task.assignment().getTask().getNextImages(), ""),
               chance.millis(1, 2_000));
-      case STOP -> {
-        if (storage != null && isRunning(taskId)) {
-          storage.oracle().recordStop(taskId);
-        }
-        stop(taskId, chance.millis(1, 2_000));
-      }
+      case STOP -> stop(taskId, chance.millis(1, 2_000));
       case REMOVE -> {
         processes.remove(taskId);
         migrator.remove(taskId);

@@ -127,6 +127,7 @@ final class ChangeMerge {
         || before.getWasPending() != after.getWasPending()
         || !before.getStartAfter().equals(after.getStartAfter())
         || !before.getStandbyFor().equals(after.getStandbyFor())
+        || !before.getOverlapsTaskId().equals(after.getOverlapsTaskId())
         || TaskStates.isBefore(after.getDesiredState(), before.getDesiredState())
         || before.getVolumesMoved() != after.getVolumesMoved()
         || before.getLeaseWithheld() != after.getLeaseWithheld()

@@ -21,6 +21,7 @@ import dev.skein.manager.service.successor.Successors;
 import dev.skein.manager.service.successor.Successors.Reason;
 import dev.skein.manager.singleton.state.LeaseHolders;
 import dev.skein.manager.singleton.state.ShareWriters;
+import dev.skein.manager.volume.state.AnonymousWriters;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.cluster.WatchedTime;
@@ -141,6 +142,9 @@ public final class RestartPlanner implements Planner {
     private void look(Slot slot, RequirementsCache service) {
       var history = histories.of(slot);
       var filling = history.filling();
+      if (!filling.isEmpty() && endUnsafeOverlap(filling.getLast(), slot, service.service())) {
+        return;
+      }
       for (var task : filling) {
         if (task.getId().equals(filling.getLast().getId())) {
           lookAtLast(task, slot, history, service);
@@ -148,6 +152,34 @@ public final class RestartPlanner implements Planner {
           lookAtPredecessor(task, filling.getLast(), service);
         }
       }
+    }
+
+    /// Stops a successor whose predecessor has turned out to have data, so that the replacement is
+    /// repeated with that knowledge.
+    ///
+    /// @return whether the task has changed
+    private boolean endUnsafeOverlap(Task task, Slot slot, Service service) {
+      var writer = task.getOverlapsTaskId().isEmpty() ? null : state.task(task.getOverlapsTaskId());
+      if (writer == null) {
+        return false;
+      }
+      if (AnonymousWriters.isUnsafeOverlap(state, service, writer, task)) {
+        if (TaskStates.isLive(writer)) {
+          plan.desire(task, TaskState.TASK_STATE_SHUTDOWN);
+        } else {
+          plan.create(successors.replace(Reason.FIRST_WRITE, service, task, plan).build());
+        }
+        return true;
+      }
+      if (SlotHistory.mayStillRun(writer, state)) {
+        waiting.add(slot);
+      } else if (writer.getStatus().getWrittenVolumesCount() > 0
+          || !TaskStates.isTerminal(writer.getStatus().getState())) {
+        // The overlap is over, and no later change may make it look unsafe.
+        plan.update(task.toBuilder().clearOverlapsTaskId().build());
+        return true;
+      }
+      return false;
     }
 
     private @Nullable RequirementsCache revisions(String serviceId) {

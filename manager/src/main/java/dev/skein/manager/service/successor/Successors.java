@@ -14,6 +14,7 @@ import dev.skein.manager.service.state.SlotFailures;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.service.state.WorkloadGroups;
+import dev.skein.manager.volume.state.AnonymousWriters;
 import dev.skein.manager.volume.state.ClaimedSlots;
 import dev.skein.manager.volume.state.Replicas;
 import dev.skein.manager.volume.state.Shares;
@@ -58,6 +59,8 @@ public final class Successors {
     MOVE,
     /// It has not started, and its node can't start tasks or lacks its data.
     NODE_CANNOT_START,
+    /// It didn't wait for its predecessor, which has since written to an anonymous volume.
+    FIRST_WRITE,
     /// It must follow a task with which it shares namespaces.
     SHARED_NAMESPACE,
     /// A volume job needs it stopped.
@@ -97,18 +100,20 @@ public final class Successors {
   public Order order(Reason reason, Service service, Task task) {
     return switch (reason) {
       case ENDED, LOST -> Order.ALREADY_STOPPED;
-      case INTERRUPTED, EVICTION_OVERDUE, SHARED_NAMESPACE, VOLUME_JOB -> Order.STOP_FIRST;
+      case INTERRUPTED, EVICTION_OVERDUE, FIRST_WRITE, SHARED_NAMESPACE, VOLUME_JOB -> Order.STOP_FIRST;
       // A task that has returned from a lost node serves meanwhile, and a slot has at most two.
       case EVICTED ->
           evictsStartFirst(service)
+                  && mayOverlap(service, task)
                   && DisruptionBudget.isAvailable(task, state)
                   && history(task).filling().size() == 1
               ? Order.START_FIRST
               : Order.STOP_FIRST;
-      case NODE_SHUTDOWN -> evictsStartFirst(service) ? Order.CONCURRENT : Order.STOP_FIRST;
+      case NODE_SHUTDOWN -> evictsStartFirst(service) && mayOverlap(service, task) ? Order.CONCURRENT : Order.STOP_FIRST;
       case UPDATE ->
           UpdateStates.isStartFirst(service)
                   && history(task).filling().stream().anyMatch(TaskStates::isRunning)
+                  && mayOverlap(service, task)
               ? Order.START_FIRST
               : Order.STOP_FIRST;
       case MOVE -> mustStopFirst(service, task) ? Order.PREPARE_FIRST : Order.START_FIRST;
@@ -127,7 +132,13 @@ public final class Successors {
   }
 
   private boolean mustStopFirst(Service service, Task task) {
-    return Replicas.traits(state, service, task).mustStopFirst();
+    return Replicas.mustStopFirst(state, service, task);
+  }
+
+  /// Whether start-first applies to the task's slot. Its data may be newer than the last review.
+  private boolean mayOverlap(Service service, Task task) {
+    return history(task).filling().stream()
+        .noneMatch(old -> AnonymousWriters.mustStopFirst(state, service, old));
   }
 
   /// Returns what the replacements of this planning call have left of the service's budget.
@@ -148,6 +159,7 @@ public final class Successors {
           EVICTION_OVERDUE,
           NODE_SHUTDOWN,
           NODE_CANNOT_START,
+          FIRST_WRITE,
           SHARED_NAMESPACE ->
           true;
       // Jobs serve no clients.
@@ -202,7 +214,22 @@ public final class Successors {
           .setDesiredState(TaskState.TASK_STATE_RUNNING)
           .setStatus(failed.setErr(SingleAttempts.error(task)));
     }
+    if (AnonymousWriters.isWatched(state, service)) {
+      successor.setOverlapsTaskId(findOverlappedId(reason, order, task));
+    }
     return withDataNode(service, task, inherit(reason, service, task, successor));
+  }
+
+  /// Returns the id of the running task that the successor doesn't wait for, or "".
+  private String findOverlappedId(Reason reason, Order order, Task task) {
+    var isOverlap = order == Order.START_FIRST || order == Order.CONCURRENT;
+    return history(task).filling().stream()
+        .filter(TaskStates::isRunning)
+        .map(Task::getId)
+        // A start-first successor that is itself replaced leaves its predecessor running.
+        .filter(id -> isOverlap || (reason != Reason.UPDATE && id.equals(task.getOverlapsTaskId())))
+        .findFirst()
+        .orElse("");
   }
 
   /// Returns the successor that takes over from a running task on another node.
@@ -290,6 +317,7 @@ public final class Successors {
           EVICTED,
           EVICTION_OVERDUE,
           NODE_SHUTDOWN,
+          FIRST_WRITE,
           SHARED_NAMESPACE,
           VOLUME_JOB ->
           withCounters(task, successor);

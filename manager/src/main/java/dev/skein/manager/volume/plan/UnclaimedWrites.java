@@ -19,16 +19,17 @@ import org.jspecify.annotations.Nullable;
 final class UnclaimedWrites {
   private UnclaimedWrites() {}
 
-  /// Returns the node of each anonymous volume that the task wrote to just before it stopped, by
-  /// its claim source.
+  /// Returns the node of each anonymous volume that a task wrote to just before it stopped, by its
+  /// claim source. That is the slot's last task, or the one that the running task has overlapped.
   ///
   /// @param tasks of one slot, the oldest first
   static Map<String, String> find(ClusterState state, Service service, List<Task> tasks) {
     for (var task : tasks.reversed()) {
       if (VolumeClaimPlanner.hasStarted(task)) {
-        return TaskStates.isLive(task) || task.getVolumesMoved()
+        var writer = TaskStates.isLive(task) ? state.task(task.getOverlapsTaskId()) : task;
+        return writer == null || writer.getVolumesMoved()
             ? Map.of()
-            : findOfTask(state, service, task);
+            : findOfTask(state, service, writer);
       }
     }
     return Map.of();

@@ -60,6 +60,12 @@ public final class Replicas {
     return SpecRevisions.template(service, task.getSpecVersion());
   }
 
+  /// Whether a successor may start only once the task is known to have stopped.
+  public static boolean mustStopFirst(ClusterState state, Service service, Task task) {
+    return traits(state, service, task).mustStopFirst()
+        || AnonymousWriters.mustStopFirst(state, service, task);
+  }
+
   /// Returns a task of the slot that was asked to stop, but may still write to data that no second
   /// task may write to; null if there is none. A task on a node that is down counts as stopped.
   public static @Nullable Task stoppingSoleWriter(
@@ -68,7 +74,7 @@ public final class Replicas {
       if (!TaskStates.wantsToRun(task)
           && SlotHistory.mayStillRun(task, state)
           && !TaskStates.isBefore(task.getStatus().getState(), TaskState.TASK_STATE_STARTING)
-          && traits(state, service, task).mustStopFirst()) {
+          && mustStopFirst(state, service, task)) {
         return task;
       }
     }

@@ -2,12 +2,10 @@ package dev.skein.manager.volume.state;
 
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.service.state.UpdateStates;
-import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.replica.VolumeSharing;
 import dev.skein.model.service.Mode;
-import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.DataMount;
-import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Workload;
@@ -39,6 +37,15 @@ public final class StartFirstWriters {
     return spec.getWorkload() == Workload.WORKLOAD_STATELESS || VolumeSharing.isTogether(spec);
   }
 
+  /// Whether a user has accepted two tasks on the service's anonymous volumes. The consent to
+  /// start-first for another mount covers the whole service.
+  static boolean acceptsOverlap(ClusterState state, Service service) {
+    var spec = service.getSpec();
+    return service.getOverlapsOnAnonymousData()
+        || toleratesOverlap(spec)
+        || (isStartFirst(spec) && !findSingleWriterMounts(state, spec).isEmpty());
+  }
+
   /// Records in an updated service that start-first applies to anonymous volumes with data. An
   /// image's volumes aren't in the spec, so the review asks when this record first appears.
   public static Service recordAnonymousOverlap(ClusterState state, Service was, Service updated) {
@@ -48,22 +55,13 @@ public final class StartFirstWriters {
     var overlaps =
         isStartFirst(spec)
             && (was.getOverlapsOnAnonymousData()
-                || (isChosenOrUsed && writesOnlyAnonymousData(state, updated)));
+                || (isChosenOrUsed && hasAnonymousWriter(state, updated)));
     return updated.toBuilder().setOverlapsOnAnonymousData(overlaps).build();
   }
 
-  /// The consent for another mount covers the whole service.
-  private static boolean writesOnlyAnonymousData(ClusterState state, Service service) {
-    var spec = service.getSpec();
-    return FeatureLevels.level(state.cluster()) >= Feature.FEATURE_SAFE_DEFAULTS_VALUE
-        && !toleratesOverlap(spec)
-        && findSingleWriterMounts(state, spec).isEmpty()
-        && VolumeLocator.handsOn(state, service)
-        && VolumeClaimHolders.of(state, spec.getName()).stream()
-            .flatMap(node -> node.getVolumeClaimsList().stream())
-            .filter(claim -> claim.getService().equals(spec.getName()))
-            .anyMatch(claim ->
-                AnonymousVolumes.isName(claim.getVolume())
-                    && VolumeLocator.mounts(service, claim.getVolume()));
+  private static boolean hasAnonymousWriter(ClusterState state, Service service) {
+    return state.tasksOfService(service.getId()).stream()
+        .anyMatch(task ->
+            TaskStates.isLive(task) && AnonymousWriters.mustStopFirst(state, service, task));
   }
 }

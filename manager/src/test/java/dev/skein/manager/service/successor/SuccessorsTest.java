@@ -38,6 +38,7 @@ final class SuccessorsTest {
           UPDATE            | STOP_FIRST      | START_FIRST     | STOP_FIRST      | true   | 2        | 0
           MOVE              | START_FIRST     | START_FIRST     | PREPARE_FIRST   | true   | 1        | 3
           NODE_CANNOT_START | CONCURRENT      | CONCURRENT      | STOP_FIRST      | false  | 1        | 3
+          FIRST_WRITE       | STOP_FIRST      | STOP_FIRST      | STOP_FIRST      | false  | 1        | 3
           SHARED_NAMESPACE  | STOP_FIRST      | STOP_FIRST      | STOP_FIRST      | false  | 1        | 3
           VOLUME_JOB        | STOP_FIRST      | STOP_FIRST      | STOP_FIRST      | true   | 1        | 3
           """)

@@ -100,7 +100,8 @@ public final class Successors {
   public Order order(Reason reason, Service service, Task task) {
     return switch (reason) {
       case ENDED, LOST -> Order.ALREADY_STOPPED;
-      case INTERRUPTED, EVICTION_OVERDUE, FIRST_WRITE, SHARED_NAMESPACE, VOLUME_JOB -> Order.STOP_FIRST;
+      case INTERRUPTED, EVICTION_OVERDUE, FIRST_WRITE, SHARED_NAMESPACE, VOLUME_JOB ->
+          Order.STOP_FIRST;
       // A task that has returned from a lost node serves meanwhile, and a slot has at most two.
       case EVICTED ->
           evictsStartFirst(service)
@@ -109,7 +110,10 @@ public final class Successors {
                   && history(task).filling().size() == 1
               ? Order.START_FIRST
               : Order.STOP_FIRST;
-      case NODE_SHUTDOWN -> evictsStartFirst(service) && mayOverlap(service, task) ? Order.CONCURRENT : Order.STOP_FIRST;
+      case NODE_SHUTDOWN ->
+          evictsStartFirst(service) && mayOverlap(service, task)
+              ? Order.CONCURRENT
+              : Order.STOP_FIRST;
       case UPDATE ->
           UpdateStates.isStartFirst(service)
                   && history(task).filling().stream().anyMatch(TaskStates::isRunning)

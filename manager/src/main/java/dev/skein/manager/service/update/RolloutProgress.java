@@ -241,7 +241,8 @@ final class RolloutProgress {
   /// A cluster risks no more members than it can spare, whatever the parallelism.
   private long firstBatch(Rollout rollout) {
     return WorkloadGroups.isClustered(service.service())
-        ? Math.clamp(DisruptionBudget.of(state, service.service()).limit(), 1, rollout.parallelism())
+        ? Math.clamp(
+            DisruptionBudget.of(state, service.service()).limit(), 1, rollout.parallelism())
         : rollout.parallelism();
   }
 

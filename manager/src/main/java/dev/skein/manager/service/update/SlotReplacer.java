@@ -236,8 +236,9 @@ final class SlotReplacer {
     }
   }
 
-  /// Takes the slot's share of the budget and returns null, or returns what the update waits for, or
-  /// "" if the replicas that are down have used up the budget of a service that is not clustered.
+  /// Takes the slot's share of the budget and returns null, or returns what the update waits for,
+  /// or "" if the replicas that are down have used up the budget of a service that is not
+  /// clustered.
   private @Nullable String takeTurn(Task task) {
     if (WorkloadGroups.isClustered(service)) {
       return MemberTurns.take(state, service, task, successors);

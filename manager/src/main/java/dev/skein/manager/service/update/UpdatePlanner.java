@@ -267,7 +267,9 @@ public final class UpdatePlanner implements Planner {
 
     private void report(Service service, UpdateStatus.Builder status) {
       plan.update(
-          service.toBuilder().setUpdateStatus(status.clearWaiting().clearWaitingSince().clearFollows()).build());
+          service.toBuilder()
+              .setUpdateStatus(status.clearWaiting().clearWaitingSince().clearFollows())
+              .build());
     }
 
     private void begin(Service service, SlotReplacer.Obstacles obstacles) {

@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.state;
 
+import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -143,7 +144,7 @@ class AnonymousDataTest {
     lists("z", List.of(VOLUME), List.of());
 
     world.newArgs("db", "two").workExcept(task -> task.getId().equals(first.getId()));
-    world.pass(ofSeconds(300));
+    world.pass(ofMinutes(5));
 
     assertThat(world.slot("db", 1).getDesiredState()).isEqualTo(TaskState.TASK_STATE_READY);
     assertThat(world.work().running("db")).extracting(Task::getSpecVersion).containsExactly(2L);

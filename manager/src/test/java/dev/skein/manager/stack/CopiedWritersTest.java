@@ -55,7 +55,7 @@ class CopiedWritersTest extends WriterWorld {
     create(onA(writer("one", 1, "data")));
     var backup = writer("backup", 1, "data");
     backup.getTaskTemplateBuilder().getContainerSpecBuilder().addArgs("dump");
-    var elsewhere = writer("elsewhere", 1, "data");
+    var elsewhere = spread(writer("elsewhere", 1, "data"));
     elsewhere.getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.id!=a");
 
     create(backup);

@@ -22,6 +22,7 @@ import dev.skein.model.node.NodeConditions;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.proto.v1.AbandonedData;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.ExplainServiceResponse;
 import dev.skein.proto.v1.NodeRefusal;
@@ -201,6 +202,7 @@ public final class ServiceExplanation {
     GuestSilence.booting(state, service).stream()
         .limit(SLOTS_MAX)
         .forEach(guest -> answer.addSentences(guest.sentence()));
+    addAbandonments();
     addFormerData();
     addOutdatedVolumes();
     addThoseOnUnhealthyNodes();
@@ -229,7 +231,9 @@ public final class ServiceExplanation {
         service.getStopped()
             ? "Service %1$s is stopped: start it with 'skein service start %1$s'."
             : "Service %1$s has completed before a rollback, and is not run again.";
-    return answer.setAsDesired(true).setSettled(true).addSentences(text.formatted(name)).build();
+    answer.setAsDesired(true).setSettled(true).addSentences(text.formatted(name));
+    addAbandonments();
+    return answer.build();
   }
 
   private ExplainServiceResponse job() {
@@ -289,6 +293,13 @@ public final class ServiceExplanation {
         }
       }
     }
+  }
+
+  private void addAbandonments() {
+    service.getAbandonedDataList().stream()
+        .filter(AbandonedData::getPending)
+        .limit(SLOTS_MAX)
+        .forEach(abandoned -> answer.addSentences(sentences.describeAbandonment(abandoned)));
   }
 
   private void addOutdatedVolumes() {

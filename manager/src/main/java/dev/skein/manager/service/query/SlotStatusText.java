@@ -3,6 +3,7 @@ package dev.skein.manager.service.query;
 import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.service.restart.RestartDecision;
 import dev.skein.manager.service.restart.RestartPlanner;
@@ -13,10 +14,13 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.singleton.state.FencedTasks;
 import dev.skein.manager.singleton.state.LeaseHolders;
 import dev.skein.manager.singleton.state.ShareWriters;
+import dev.skein.manager.volume.state.AbandonedVolumes;
 import dev.skein.manager.volume.state.Replicas;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.model.network.Lans;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.AbandonedData;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.RestartCondition;
 import dev.skein.proto.v1.Service;
@@ -30,6 +34,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Locale;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Explains why the task that fills a slot does not run as specified.
@@ -232,5 +237,22 @@ record SlotStatusText(
 
   private String node(Task task) {
     return NodeNames.ofId(state, task.getNodeId());
+  }
+
+  /// Describes a pending `skein volume abandon`.
+  String describeAbandonment(AbandonedData abandoned) {
+    var end = new RecordedWait(Times.instant(abandoned.getSince()), AbandonedVolumes.VALIDITY).end(now);
+    var minutes = Math.ceilDiv(Duration.between(now, end).toSeconds(), 60);
+    var nodes =
+        abandoned.getNodeIdsList().stream()
+            .flatMap(id -> Stream.ofNullable(VolumeClaimHolders.find(state, id)))
+            .map(NodeNames::of)
+            .toList();
+    return "%s.%d may start once without its data%s, because of 'skein volume abandon'. That expires %s."
+        .formatted(
+            service.getSpec().getName(),
+            abandoned.getSlot(),
+            nodes.isEmpty() ? "" : " on node " + String.join(", ", nodes),
+            minutes > 0 ? "in " + UserText.count(minutes, "minute") : "when the present attempt to start ends");
   }
 }

@@ -35,10 +35,6 @@ public final class VolumeClaimReaper implements Planner {
   /// A node lists a volume that a move or a restore has brought within this time.
   static final Duration REPORT_DELAY_MAX = Duration.ofMinutes(1);
 
-  /// An unused `volume abandon` expires after this time. Otherwise, a brief outage months later
-  /// would start the replica without its data.
-  static final Duration ABANDON_WITHIN = Duration.ofHours(1);
-
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
     var plan = Plan.builder();
@@ -75,7 +71,7 @@ public final class VolumeClaimReaper implements Planner {
       if (!abandoned.getPending()) {
         continue;
       }
-      var end = new RecordedWait(Times.instant(abandoned.getSince()), ABANDON_WITHIN).end(now);
+      var end = new RecordedWait(Times.instant(abandoned.getSince()), AbandonedVolumes.VALIDITY).end(now);
       var isBeingUsed =
           state.tasksOfSlot(service.getId(), abandoned.getSlot()).stream()
               .filter(task -> !abandoned.getTaskIdsList().contains(task.getId()))

@@ -4,12 +4,17 @@ import dev.skein.proto.v1.AbandonedData;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 
 /// Reads and writes a service's records of `skein volume abandon`. Pure.
 public final class AbandonedVolumes {
+  /// An unused `volume abandon` expires after this time. Otherwise, a brief outage months later
+  /// would start the replica without its data.
+  public static final Duration VALIDITY = Duration.ofHours(1);
+
   private AbandonedVolumes() {}
 
   /// Returns the slot's record, which names no node if the slot has abandoned nothing.

@@ -8,6 +8,7 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.Node;
@@ -256,6 +257,21 @@ class DataPlacementTest {
 
     world.nodeState("z", NodeState.NODE_STATE_DOWN);
     assertThat(node()).isEmpty();
+  }
+
+  @Test
+  void aPendingAbandonmentIsExplainedUntilItExpires() throws Rejection {
+    abandon(1);
+    world.work().passWorking(Duration.ofMinutes(20));
+    assertThat(explain())
+        .contains("db.1 may start once without its data on node z", "expires in 40 minutes");
+
+    world.passWorking(Duration.ofMinutes(41));
+    assertThat(explain()).doesNotContain("without its data");
+  }
+
+  private String explain() {
+    return ServiceExplanation.of(world.state(), world.service("db"), world.now()).toString();
   }
 
   @Test

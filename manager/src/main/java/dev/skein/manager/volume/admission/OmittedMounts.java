@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/// Refuses backups that would omit a written mount which the user has not excluded. Pure.
+/// Refuses backups and checkpoints that would omit a written mount which the user has not excluded. Pure.
 public final class OmittedMounts {
   private OmittedMounts() {}
 
@@ -56,17 +56,27 @@ public final class OmittedMounts {
             .equals(spec.getVolumeBackup().getSchedule())) {
       targets.removeAll(notExcluded(old.getSpec()));
     }
-    refuse(before, spec, targets, old == null ? "" : "-add");
+    refuse(before, spec, targets, "backup", old == null ? "" : "-add");
   }
 
   /// Refuses a manual backup of the service's volumes that omits a mount.
   public static void checkManualBackup(ClusterState state, ServiceSpec spec) throws Rejection {
-    refuse(state, spec, undeclared(spec), "-add");
+    refuse(state, spec, undeclared(spec), "backup", "-add");
+  }
+
+  /// Refuses a manual checkpoint by the same rule, and returns a warning for each mount that only
+  /// the backups hold. Such a mount can't also be excluded.
+  public static List<String> checkManualCheckpoint(ClusterState state, ServiceSpec spec)
+      throws Rejection {
+    refuse(state, spec, undeclared(spec), "checkpoint", "-add");
+    return notExcluded(spec).stream()
+        .map(target -> "the checkpoint lacks %s of service %s, which only a backup can hold".formatted(target, spec.getName()))
+        .toList();
   }
 
   /// @param suffix of the flags, which differ between `service create` and `service update`
   private static void refuse(
-      ClusterState state, ServiceSpec spec, List<String> targets, String suffix) throws Rejection {
+      ClusterState state, ServiceSpec spec, List<String> targets, String copy, String suffix) throws Rejection {
     // A cluster that has managers of the previous release can't store an exclusion.
     if (targets.isEmpty()
         || FeatureLevels.level(state.cluster()) < Feature.FEATURE_SAFE_DEFAULTS_VALUE) {
@@ -75,7 +85,7 @@ public final class OmittedMounts {
     var included = spec.toBuilder();
     included.getVolumeBackupBuilder().addAllInclude(targets);
     var canInclude =
-        spec.getVolumeBackup().getConsistency() != BackupConsistency.BACKUP_CONSISTENCY_STOP
+        copy.equals("backup") && spec.getVolumeBackup().getConsistency() != BackupConsistency.BACKUP_CONSISTENCY_STOP
             && VolumeBackupRules.obstacle(included.build()).isEmpty()
             && OutsideMount.of(spec).stream()
                 .map(OutsideMount::target)
@@ -83,8 +93,9 @@ public final class OmittedMounts {
                 .containsAll(targets);
     var label = Stream.concat(BackupSettings.excludedByLabel(spec).stream(), targets.stream());
     throw Rejection.precondition(
-        "a backup of service %s would omit %s, which it writes to. %sTo leave that out, %s, or add"
+        "a %s of service %s would omit %s, which it writes to. %sTo leave that out, %s, or add"
             + " the service label %s=%s",
+        copy,
         spec.getName(),
         String.join(", ", targets),
         canInclude ? "To back that up, %s. ".formatted(advice("include", suffix, targets)) : "",

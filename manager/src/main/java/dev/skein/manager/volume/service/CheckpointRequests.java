@@ -8,16 +8,19 @@ import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.admission.OmittedMounts;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.CheckpointList;
 import dev.skein.proto.v1.CheckpointVolumeRequest;
 import dev.skein.proto.v1.ClusterVolumeQuery;
 import dev.skein.proto.v1.RevertVolumeRequest;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.VolumeCheckpoint;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeInventory;
@@ -31,6 +34,8 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /// Finds the volumes and the checkpoints that a user names by a volume, a replica or a service, in
 /// the nodes' inventories. Pure.
@@ -77,6 +82,7 @@ final class CheckpointRequests {
       var rules = new CheckpointRules(state, now);
       var keep = request.hasKeep() ? Times.duration(request.getKeep()) : CheckpointRules.KEEP;
       var changes = new ArrayList<Change>();
+      var warnings = new TreeSet<String>();
       for (var group : groups(state)) {
         var job = rules.take(ids.next(), group, request.getCheckpoint(), keep).toBuilder();
         if (request.hasPauseLimit()) {
@@ -84,8 +90,23 @@ final class CheckpointRequests {
           job.getBackupBuilder().setPauseLimit(request.getPauseLimit());
         }
         changes.add(ChangeSets.create(Kinds.VOLUME_JOB, job.build()));
+        for (var user : findUsers(state, group)) {
+          warnings.addAll(OmittedMounts.checkManualCheckpoint(state, user.getSpec()));
+        }
       }
-      return new AdmissionResult("", changes, List.of());
+      return new AdmissionResult("", changes, List.copyOf(warnings));
+    }
+
+    /// A stopped service has only claims, and a global one only tasks.
+    private static List<Service> findUsers(ClusterState state, VolumeGroup group) {
+      var claiming =
+          group.claims().stream()
+              .flatMap(claim ->
+                  Stream.ofNullable(state.serviceByName(claim.getService()))
+                      .filter(service -> VolumeLocator.mounts(service, claim.getVolume())));
+      var running =
+          group.tasks().stream().flatMap(task -> Stream.ofNullable(state.service(task.getServiceId())));
+      return Stream.concat(claiming, running).distinct().toList();
     }
 
     /// A volume counts before a replica or a service of the same name.

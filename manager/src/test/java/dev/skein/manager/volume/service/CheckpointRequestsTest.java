@@ -17,6 +17,7 @@ import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
 import dev.skein.proto.v1.CheckpointVolumeRequest;
 import dev.skein.proto.v1.ClusterVolumeQuery;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.RevertVolumeRequest;
 import dev.skein.proto.v1.VolumeCheckpoint;
@@ -125,6 +126,23 @@ class CheckpointRequestsTest {
       assertThat(Times.duration(job.getKeepOld())).hasDays(7);
     }
     assertThat(world.slot("db", 1).getId()).isEqualTo(task);
+  }
+
+  @Test
+  void aWrittenBindMountMustBeExcluded() throws Rejection {
+    var spec = stateful("app", "files");
+    var mount = spec.getTaskTemplateBuilder().getContainerSpecBuilder().addMountsBuilder();
+    mount.setType(MountType.MOUNT_TYPE_BIND).setSource("/srv/media").setTarget("/media");
+    world.create(spec).work();
+    store(world.slot("app", 1).getNodeId(), "files");
+
+    for (var name : List.of("files", "app.1", "app")) {
+      assertThatThrownBy(() -> take(of(name)))
+          .hasMessageContainingAll("would omit /media", "--backup-exclude-add /media");
+    }
+
+    world.update("app", it -> it.putLabels("skein.backup-exclude", "/media")).work();
+    assertThat(take(of("app"))).hasSize(1);
   }
 
   @Test

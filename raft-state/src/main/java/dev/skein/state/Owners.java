@@ -20,6 +20,9 @@ public final class Owners {
   /// The id of a volume's record is this prefix and the volume's name.
   public static final String VOLUME = "volume/";
 
+  /// The id of an image's record starts with this prefix.
+  public static final String IMAGE = "image/";
+
   /// The names without a registry and an organization.
   static final String LIBRARY = "docker.io/library/";
 
@@ -66,7 +69,7 @@ public final class Owners {
 
   /// The id of the record for one of an image's full repository names.
   public static String id(Image image, String repository) {
-    return "image/" + repository + "@" + image.getId();
+    return IMAGE + repository + "@" + image.getId();
   }
 
   /// The full names of the repositories in which the image has, or has had, a tag.

@@ -4,6 +4,8 @@ import com.google.protobuf.Message;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistories;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Node;
@@ -114,6 +116,8 @@ public final class DirtyKeys {
           !was.getSpec().getTaskTemplate().equals(service.getSpec().getTaskTemplate())
               || !Stacks.owner(Kinds.SERVICE, was).equals(Stacks.owner(Kinds.SERVICE, service));
       case Stack _ -> change.isCreate();
+      case Cluster is when change.before() instanceof Cluster was ->
+          FeatureLevels.level(was) != FeatureLevels.level(is);
       case Image image when change.before() instanceof Image was && !change.isRemove() ->
           !ImageTags.areSame(was, image);
       case Service _, Image _, User _, Ownership _ -> true;
@@ -131,7 +135,8 @@ public final class DirtyKeys {
 
   private static boolean mayUseOwned(Service service) {
     return !Stacks.owner(Kinds.SERVICE, service).isEmpty()
-        || service.getSpec().getTaskTemplate().getContainerSpec().getMountsCount() > 0;
+        || service.getSpec().getTaskTemplate().getContainerSpec().getMountsCount() > 0
+        || service.getSpec().getName().contains("_");
   }
 
   public void mark(DirtyKey key) {

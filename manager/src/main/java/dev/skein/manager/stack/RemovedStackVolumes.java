@@ -1,6 +1,7 @@
 package dev.skein.manager.stack;
 
 import dev.skein.common.time.Wait;
+import dev.skein.manager.access.owner.ServiceNames;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.session.VolumeQueries;
@@ -131,11 +132,11 @@ final class RemovedStackVolumes {
     return false;
   }
 
-  /// The volumes that an image declares have no label. With a further underscore, the service in
-  /// the name could be that of another stack.
+  /// The volumes that an image declares have no label.
   private boolean isOwnAnonymous(StoredVolume volume) {
+    var replica = AnonymousVolumes.parse(volume.getName());
     return volume.getStack().isEmpty()
-        && AnonymousVolumes.isName(volume.getName())
-        && volume.getName().lastIndexOf('_') == stack.length();
+        && replica != null
+        && ServiceNames.isOwn(states.get(), replica.service(), stack);
   }
 }

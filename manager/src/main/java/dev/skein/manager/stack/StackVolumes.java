@@ -1,5 +1,6 @@
 package dev.skein.manager.stack;
 
+import dev.skein.manager.access.owner.ServiceNames;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeReferences;
 import dev.skein.model.access.Principals;
@@ -34,6 +35,13 @@ final class StackVolumes {
             .flatMap(revision -> Stacks.definition(state, revision).getServicesList().stream())
             .map(StackService::getSpec)
             .toList();
+    // An older revision may name a service whose name another stack has used since.
+    var services =
+        specs.stream()
+            .map(ServiceSpec::getName)
+            .distinct()
+            .filter(name -> !ServiceNames.isRecordedForOthers(state, name, own))
+            .toList();
     var found = new ArrayList<Placed>();
     for (var node : state.nodes().values()) {
       var names = new TreeSet<>(node.getDescription().getVolumes().getWithDataList());
@@ -47,7 +55,7 @@ final class StackVolumes {
       var declared = mounted(specs, node, false);
       names.removeIf(name ->
           !declared.contains(name)
-              && specs.stream().noneMatch(it -> AnonymousVolumes.isOf(name, it.getName())));
+              && services.stream().noneMatch(it -> AnonymousVolumes.isOf(name, it)));
       names.removeAll(mounted(specs, node, true));
       VolumeReferences.of(state, node, names)
           .getUsersList()

@@ -5,20 +5,25 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.access.plan.OwnerSweeper;
 import dev.skein.manager.access.write.DeployerRights;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.session.VolumeQueries;
+import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeVolumeNames;
 import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.Share;
 import dev.skein.proto.v1.ShareKind;
 import dev.skein.proto.v1.VolumeAnswer;
 import dev.skein.proto.v1.VolumeInventory;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -76,6 +81,62 @@ class VolumeOwnersTest extends OwnersWorld {
     mount(SHOP, "shop_data_{{.Task.Slot}}");
     copy(SHOP_X, DATA);
     mount(SHOP_X, DATA);
+  }
+
+  private void create(Principal caller, String stack, String name) throws Rejection {
+    var spec = using(stack, "postgres").setName(name);
+    var request =
+        CreateServiceRequest.newBuilder()
+            .setSpec(stack.isEmpty() ? spec.removeLabels(Stacks.LABEL) : spec);
+    ask(caller, new Mutation.CreateService(request.build(), ids.next(), world.now()));
+    world.work();
+  }
+
+  private void leaveAnonymousVolume(String stack, String service) throws Rejection {
+    create(ADMIN, stack, service);
+    list("a", AnonymousVolumes.name(service + ".1", "/data"));
+    ask(
+        ADMIN,
+        new Mutation.RemoveService(RemoveServiceRequest.newBuilder().setRef(service).build()));
+    world.passWorking(Duration.ofMinutes(1));
+    assertThat(world.state().serviceByName(service)).isNull();
+  }
+
+  @Test
+  void aRemovedStackKeepsItsAnonymousVolumes() throws Exception {
+    leaveAnonymousVolume("shop_x", "shop_x_db");
+    swept();
+
+    denied(() -> create(SHOP, "shop", "shop_x_db"));
+    denied(() -> mount(SHOP, "shop_{{`%s`}}".formatted(AnonymousVolumes.name("x_db.1", "/data"))));
+    create(SHOP_X, "shop_x", "shop_x_db");
+  }
+
+  @Test
+  void aStackWithALongerNameGetsNoAnonymousVolumes() throws Exception {
+    leaveAnonymousVolume("shop", "shop_x_db");
+
+    denied(() -> create(SHOP_X, "shop_x", "shop_x_db"));
+    create(SHOP, "shop", "shop_x_db");
+  }
+
+  @Test
+  void theAnonymousVolumesOfAServiceWithoutAStackReserveItsNameUntilTheyAreGone() throws Exception {
+    leaveAnonymousVolume("", "shop_db");
+    denied(() -> create(SHOP, "shop", "shop_db"));
+
+    list("a");
+    world.passWorking(Duration.ofMinutes(5));
+    assertThat(swept()).isEmpty();
+    create(SHOP, "shop", "shop_db");
+  }
+
+  @Test
+  void unrecordedAnonymousVolumesGoToADeployerOnlyIfTheNameFitsOneStack() throws Exception {
+    list("a", AnonymousVolumes.name("shop_x_vm.1", "/"), AnonymousVolumes.name("shop_vm.1", "/"));
+
+    denied(() -> create(SHOP, "shop", "shop_x_vm"));
+    create(SHOP, "shop", "shop_vm");
   }
 
   @Test

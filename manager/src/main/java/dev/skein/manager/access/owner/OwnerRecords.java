@@ -60,6 +60,7 @@ public final class OwnerRecords {
     var records = new OwnerRecords(state, List.of());
     records.recordVolumes(_ -> true);
     records.recordImages();
+    records.recordServiceNames();
     return records.first(limit);
   }
 
@@ -182,6 +183,21 @@ public final class OwnerRecords {
     return node != null && node.getSpec().getEphemeral();
   }
 
+  /// An admin who reuses a service's name in another stack transfers its record.
+  private void recordServiceNames() {
+    if (!ServiceNames.areRecorded(state)) {
+      return;
+    }
+    for (var service : state.services().values()) {
+      var id = ServiceNames.PREFIX + service.getSpec().getName();
+      if (ServiceNames.isAmbiguous(service) || state.objects(Kinds.OWNERSHIP).get(id) != null) {
+        var stack = Stacks.owner(Kinds.SERVICE, service);
+        var record = stored(id).clearProvisional().clearStacks();
+        write(record.addAllStacks(stack.isEmpty() ? List.of() : List.of(stack)).build());
+      }
+    }
+  }
+
   private void recordImages() {
     var images = state.objects(Kinds.IMAGE).values();
     var users = images.isEmpty() ? Map.<String, Set<String>>of() : stacksByImageRecord();
@@ -194,7 +210,7 @@ public final class OwnerRecords {
       }
     }
     for (var record : state.objects(Kinds.OWNERSHIP).values()) {
-      if (!record.getId().startsWith(Owners.VOLUME) && !needed.contains(record.getId())) {
+      if (record.getId().startsWith(Owners.IMAGE) && !needed.contains(record.getId())) {
         changes.add(ChangeSets.remove(Kinds.OWNERSHIP, record.getId(), record.getVersion()));
       }
     }
@@ -260,7 +276,7 @@ public final class OwnerRecords {
 
   private void write(Ownership record) {
     var stored = state.objects(Kinds.OWNERSHIP).get(record.getId());
-    if (stored == null && record.getStacksCount() > 0) {
+    if (stored == null && (record.getStacksCount() > 0 || !record.getProvisional())) {
       changes.add(ChangeSets.create(Kinds.OWNERSHIP, record));
     } else if (stored != null && !stored.equals(record)) {
       changes.add(ChangeSets.update(Kinds.OWNERSHIP, record));

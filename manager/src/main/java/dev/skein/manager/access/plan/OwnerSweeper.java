@@ -1,10 +1,12 @@
 package dev.skein.manager.access.plan;
 
+import dev.skein.manager.access.owner.ServiceNames;
 import dev.skein.manager.access.owner.VolumeName;
 import dev.skein.manager.access.owner.VolumeUses;
 import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.volume.session.VolumeQueries;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Ownership;
 import dev.skein.proto.v1.VolumeQuestion;
 import dev.skein.state.ChangeSets;
@@ -66,9 +68,11 @@ public final class OwnerSweeper extends LeaderThread {
         return;
       }
       var found = answer.getInventory();
-      found.getVolumesList().forEach(volume -> gone.remove(volume.getName()));
-      found.getRetiredList().forEach(copy -> gone.remove(copy.getName()));
-      found.getCheckpointsList().forEach(kept -> kept.getVolumesList().forEach(gone::remove));
+      found.getVolumesList().forEach(volume -> keepRecords(gone, volume.getName()));
+      found.getRetiredList().forEach(copy -> keepRecords(gone, copy.getName()));
+      found
+          .getCheckpointsList()
+          .forEach(kept -> kept.getVolumesList().forEach(name -> keepRecords(gone, name)));
     }
     gone.keySet().retainAll(unused(state).keySet());
     var removals =
@@ -81,8 +85,16 @@ public final class OwnerSweeper extends LeaderThread {
     }
   }
 
-  /// The records, by volume, that no service, job or node accounts for. A removed node may join
-  /// again with its volumes.
+  private static void keepRecords(Map<String, Ownership> unused, String volume) {
+    unused.remove(volume);
+    var replica = AnonymousVolumes.parse(volume);
+    if (replica != null) {
+      unused.remove(ServiceNames.PREFIX + replica.service());
+    }
+  }
+
+  /// The records that no service, job or node accounts for, by volume, or by id for a service's
+  /// name. A removed node may join again with its volumes.
   private static Map<String, Ownership> unused(ClusterState state) {
     var unused = new TreeMap<String, Ownership>();
     for (var record : VolumeName.ANY.records(state)) {
@@ -90,9 +102,10 @@ public final class OwnerSweeper extends LeaderThread {
         unused.put(Owners.volume(record), record);
       }
     }
+    ServiceNames.listUnusedRecords(state).forEach(record -> unused.put(record.getId(), record));
     new VolumeUses(state).names().forEach(unused::remove);
     for (var job : state.objects(Kinds.VOLUME_JOB).values()) {
-      job.getVolumesList().forEach(unused::remove);
+      job.getVolumesList().forEach(name -> keepRecords(unused, name));
     }
     return unused;
   }

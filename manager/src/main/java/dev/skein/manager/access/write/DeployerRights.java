@@ -1,6 +1,7 @@
 package dev.skein.manager.access.write;
 
 import com.google.protobuf.Message;
+import dev.skein.manager.access.owner.ServiceNames;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.query.ClusterSecrets;
 import dev.skein.manager.rpc.Rejection;
@@ -171,6 +172,13 @@ public final class DeployerRights {
           name.startsWith(stack + "_")
               ? "the name belongs to another stack: choose another one"
               : "its name must begin with %s_, unless it is external".formatted(stack));
+    }
+    if (present == null
+        && kind.equals(Kinds.SERVICE)
+        && ServiceNames.isForeign(before, name, stack)) {
+      throw denials.of(
+          "a removed service of this name, which may have left anonymous volumes, is not known to"
+              + " have been in this stack: choose another name, or ask an admin to deploy it once");
     }
   }
 

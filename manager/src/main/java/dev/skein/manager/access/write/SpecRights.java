@@ -8,6 +8,7 @@ import static dev.skein.proto.v1.ShareKind.SHARE_KIND_SECRET;
 import static dev.skein.proto.v1.ShareKind.SHARE_KIND_VOLUME;
 
 import dev.skein.common.text.LetterCase;
+import dev.skein.manager.access.owner.ServiceNames;
 import dev.skein.manager.access.owner.VolumeName;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.query.ClusterSecrets;
@@ -260,8 +261,11 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, DeployerD
     if (!volume.isOpen() || !fixed.contains("{{")) {
       return AnonymousVolumes.isName(fixed) || AnonymousVolumes.isName(volume.start());
     }
-    return state.objects(Kinds.SERVICE).values().stream()
-        .map(service -> service.getSpec().getName())
+    var stack = spec.getLabelsOrDefault(Stacks.LABEL, "");
+    return Stream.concat(
+            state.services().values().stream().map(service -> service.getSpec().getName()),
+            ServiceNames.listNames(state)
+                .filter(name -> ServiceNames.isForeign(state, name, stack)))
         .filter(name -> !name.equals(spec.getName()))
         .anyMatch(name -> name.startsWith(volume.start()) || volume.start().startsWith(name + "."));
   }

@@ -241,7 +241,8 @@ record SlotStatusText(
 
   /// Describes a pending `skein volume abandon`.
   String describeAbandonment(AbandonedData abandoned) {
-    var end = new RecordedWait(Times.instant(abandoned.getSince()), AbandonedVolumes.VALIDITY).end(now);
+    var end =
+        new RecordedWait(Times.instant(abandoned.getSince()), AbandonedVolumes.VALIDITY).end(now);
     var minutes = Math.ceilDiv(Duration.between(now, end).toSeconds(), 60);
     var nodes =
         abandoned.getNodeIdsList().stream()
@@ -253,6 +254,8 @@ record SlotStatusText(
             service.getSpec().getName(),
             abandoned.getSlot(),
             nodes.isEmpty() ? "" : " on node " + String.join(", ", nodes),
-            minutes > 0 ? "in " + UserText.count(minutes, "minute") : "when the present attempt to start ends");
+            minutes > 0
+                ? "in " + UserText.count(minutes, "minute")
+                : "when the present attempt to start ends");
   }
 }

@@ -16,7 +16,8 @@ import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/// Refuses backups and checkpoints that would omit a written mount which the user has not excluded. Pure.
+/// Refuses backups and checkpoints that would omit a written mount which the user has not excluded.
+/// Pure.
 public final class OmittedMounts {
   private OmittedMounts() {}
 
@@ -70,13 +71,16 @@ public final class OmittedMounts {
       throws Rejection {
     refuse(state, spec, undeclared(spec), "checkpoint", "-add");
     return notExcluded(spec).stream()
-        .map(target -> "the checkpoint lacks %s of service %s, which only a backup can hold".formatted(target, spec.getName()))
+        .map(target ->
+            "the checkpoint lacks %s of service %s, which only a backup can hold"
+                .formatted(target, spec.getName()))
         .toList();
   }
 
   /// @param suffix of the flags, which differ between `service create` and `service update`
   private static void refuse(
-      ClusterState state, ServiceSpec spec, List<String> targets, String copy, String suffix) throws Rejection {
+      ClusterState state, ServiceSpec spec, List<String> targets, String copy, String suffix)
+      throws Rejection {
     // A cluster that has managers of the previous release can't store an exclusion.
     if (targets.isEmpty()
         || FeatureLevels.level(state.cluster()) < Feature.FEATURE_SAFE_DEFAULTS_VALUE) {
@@ -85,7 +89,8 @@ public final class OmittedMounts {
     var included = spec.toBuilder();
     included.getVolumeBackupBuilder().addAllInclude(targets);
     var canInclude =
-        copy.equals("backup") && spec.getVolumeBackup().getConsistency() != BackupConsistency.BACKUP_CONSISTENCY_STOP
+        copy.equals("backup")
+            && spec.getVolumeBackup().getConsistency() != BackupConsistency.BACKUP_CONSISTENCY_STOP
             && VolumeBackupRules.obstacle(included.build()).isEmpty()
             && OutsideMount.of(spec).stream()
                 .map(OutsideMount::target)

@@ -71,7 +71,8 @@ public final class VolumeClaimReaper implements Planner {
       if (!abandoned.getPending()) {
         continue;
       }
-      var end = new RecordedWait(Times.instant(abandoned.getSince()), AbandonedVolumes.VALIDITY).end(now);
+      var end =
+          new RecordedWait(Times.instant(abandoned.getSince()), AbandonedVolumes.VALIDITY).end(now);
       var isBeingUsed =
           state.tasksOfSlot(service.getId(), abandoned.getSlot()).stream()
               .filter(task -> !abandoned.getTaskIdsList().contains(task.getId()))

@@ -105,7 +105,8 @@ final class CheckpointRequests {
                   Stream.ofNullable(state.serviceByName(claim.getService()))
                       .filter(service -> VolumeLocator.mounts(service, claim.getVolume())));
       var running =
-          group.tasks().stream().flatMap(task -> Stream.ofNullable(state.service(task.getServiceId())));
+          group.tasks().stream()
+              .flatMap(task -> Stream.ofNullable(state.service(task.getServiceId())));
       return Stream.concat(claiming, running).distinct().toList();
     }
 

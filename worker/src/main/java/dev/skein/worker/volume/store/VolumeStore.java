@@ -2,20 +2,14 @@ package dev.skein.worker.volume.store;
 
 import dev.skein.common.crypto.Sha256;
 import dev.skein.common.file.AtomicFile;
-import dev.skein.common.time.Times;
-import dev.skein.host.file.ChecksummedFile;
-import dev.skein.host.file.FileStatus;
-import dev.skein.host.file.FileTree;
 import dev.skein.host.file.KeyedLock;
 import dev.skein.host.file.PathHandle;
 import dev.skein.host.file.PrivateMount;
 import dev.skein.host.process.Programs;
 import dev.skein.model.volume.AnonymousVolumes;
-import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.Volume;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
@@ -27,17 +21,13 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.time.Duration;
-import java.time.Instant;
 import java.time.InstantSource;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
-import org.jspecify.annotations.Nullable;
 
 /// The node's volumes. Each is a directory:
 ///
@@ -57,20 +47,19 @@ public final class VolumeStore {
   /// Docker's label for volumes without a name of the user's.
   public static final String ANONYMOUS = "com.docker.volume.anonymous";
 
-  private static final int DESCRIPTION_BYTES_MAX = 64 << 10;
-
   private final Path root;
   private final VolumeRoots roots;
   private final InstantSource clock;
   private final SecureRandom random = new SecureRandom();
   private final KeyedLock busy = new KeyedLock();
   private final VolumeGuard guard;
+  private final VolumeDirectories directories;
+  private final VolumeUsage uses;
+  private final AnonymousVolumeHandover handover;
   private final DiscardedDisks disks;
   private final CheckpointStore checkpoints;
   private volatile Runnable setAside = () -> {};
   private final Set<String> starting = ConcurrentHashMap.newKeySet();
-  private @Nullable Map<String, Set<String>> held;
-  private volatile @Nullable Path required;
   private volatile UnaryOperator<String> replicas = _ -> "";
   private volatile Admission admission = _ -> () -> {};
   private volatile Runnable changed = () -> {};
@@ -82,6 +71,9 @@ public final class VolumeStore {
     this.clock = clock;
     roots = new VolumeRoots(root);
     guard = new VolumeGuard(root);
+    directories = new VolumeDirectories(root, roots, guard, clock);
+    uses = new VolumeUsage(this, directories);
+    handover = new AnonymousVolumeHandover(this, root, busy, directories, uses);
     disks = new DiscardedDisks(this, clock);
     checkpoints = new CheckpointStore(root, this::disksChanged);
   }
@@ -155,11 +147,11 @@ public final class VolumeStore {
   ///
   /// @throws IllegalArgumentException for an invalid name, driver or option
   Volume create(CreateVolumeRequest request) throws IOException {
-    var wanted = described(request, Long.toString(random.nextLong()));
+    var wanted = directories.described(request, Long.toString(random.nextLong()));
     return exclusively(
         wanted.getName(),
         () -> {
-          var volume = make(wanted);
+          var volume = directories.make(wanted);
           guard.created(volume.getName());
           return volume;
         });
@@ -179,29 +171,19 @@ public final class VolumeStore {
                 .setName(AnonymousVolumes.name(replica, target))
                 .putLabels(VolumeInventory.TARGET, target)
                 .build();
-    var wanted = described(request, taskId + target);
+    var wanted = directories.described(request, taskId + target);
     var name = wanted.getName();
-    held().computeIfAbsent(taskId, _ -> ConcurrentHashMap.newKeySet()).add(name);
+    uses.held().computeIfAbsent(taskId, _ -> ConcurrentHashMap.newKeySet()).add(name);
     guard.await(name, taskId);
     return exclusively(
         name,
         () -> {
           guard.requireNotMoved(name, taskId);
-          var volume = withOptions(make(wanted), wanted.getOptionsMap());
+          var volume = directories.withOptions(directories.make(wanted), wanted.getOptionsMap());
           // Only the task that made an anonymous volume takes it along.
-          noteUser(name, taskId, request.getName().isEmpty() ? "owner" : "");
+          uses.noteUser(name, taskId, request.getName().isEmpty() ? "owner" : "");
           return volume;
         });
-  }
-
-  private void noteUser(String name, String taskId, String role) throws IOException {
-    try (var home = roots.open(name);
-        var users =
-            FileStatus.find(home, "users") == null
-                ? home.makeDirectory("users")
-                : home.child("users")) {
-      writeMark(users.path().resolve(taskId), role);
-    }
   }
 
   /// Writes a small file, but never through a link.
@@ -220,7 +202,7 @@ public final class VolumeStore {
         name,
         () -> {
           guard.filling.remove(name);
-          var data = Path.of(make(description(name)).getMountpoint());
+          var data = Path.of(directories.make(description(name)).getMountpoint());
           guard.created(name);
           AtomicFile.rename(content, data);
           return data;
@@ -242,7 +224,7 @@ public final class VolumeStore {
         name,
         () -> {
           requireFreeName(name);
-          var volume = make(description(name), roots.around(content));
+          var volume = directories.make(description(name), roots.around(content));
           disk.rename(content, Path.of(volume.getMountpoint()));
           guard.created(name);
           return name;
@@ -253,63 +235,19 @@ public final class VolumeStore {
   /// Gives a replica the anonymous volume that would end with its task, unless the replica has a
   /// volume for this target. The task may be running, because its mount follows a rename.
   public void handOn(String taskId, String target, String replica) throws IOException {
-    var own = name("", taskId, target);
-    var kept = AnonymousVolumes.name(replica, target);
-    if (!exists(own) || Files.exists(root.resolve(kept))) {
-      return;
-    }
-    exclusively(
-        own,
-        () -> {
-          // The marks go first, so that nothing deletes the volume after a crash between the steps.
-          var volume = get(own).toBuilder().removeLabels(ANONYMOUS);
-          var data = Path.of(volume.getMountpoint());
-          if (VolumeInventory.filledAt(data).equals(Instant.MIN)) {
-            VolumeInventory.markFilled(data);
-          }
-          write(volume.putLabels(VolumeInventory.TARGET, target).build());
-          noteUser(own, taskId, "");
-          held().computeIfAbsent(taskId, _ -> ConcurrentHashMap.newKeySet()).add(kept);
-          return Files.move(root.resolve(own), root.resolve(kept));
-        });
+    handover.handOn(taskId, target, replica);
   }
 
   /// Gives a task a volume in place of its replica's, until it can [hand that on][#handOn].
   public Volume acquireSubstitute(Volume kept, String taskId, String target) throws IOException {
-    var request = CreateVolumeRequest.newBuilder().putAllLabels(kept.getLabelsMap());
-    request.setName(name("", taskId, target)).putLabels(ANONYMOUS, "");
-    var substitute = acquire(request.build(), taskId, target);
-    exclusively(kept.getName(), () -> release(kept.getName(), taskId));
-    held().getOrDefault(taskId, new HashSet<>()).remove(kept.getName());
-    return substitute;
+    return handover.acquireSubstitute(kept, taskId, target);
   }
 
   /// Frees the name of a replica's volume for the one that its newest task uses instead, unless
   /// another task needs it or only it has data. If it was written, it stays under another name.
   public void makeWayForSubstitute(
       String taskId, String target, String replica, Predicate<String> isActive) throws IOException {
-    var own = name("", taskId, target);
-    var kept = AnonymousVolumes.name(replica, target);
-    if (!exists(own) || !exists(kept)) {
-      return;
-    }
-    busy.exclusively(
-        kept,
-        () -> {
-          if (!guard.keeper(kept).isEmpty() || users(kept).stream().anyMatch(isActive)) {
-            return kept;
-          }
-          if (isUnwritten(kept)) {
-            delete(root.resolve(kept));
-          } else if (isActive.test(taskId)
-              && roots.of(kept).equals(root)
-              && (VolumeInventory.hasOwnData(this, taskId, target)
-                  || !VolumeInventory.hasData(get(kept)))) {
-            FileTree.delete(root.resolve(kept).resolve("users"));
-            Files.move(root.resolve(kept), root.resolve(kept + "-before-" + taskId));
-          }
-          return kept;
-        });
+    handover.makeWayForSubstitute(taskId, target, replica, isActive);
   }
 
   /// Ends the start of a container.
@@ -355,7 +293,7 @@ public final class VolumeStore {
     // This comes first: a job seals and then looks here, so one of the two sees the other.
     starting.add(taskId);
     try {
-      for (var name : held().getOrDefault(taskId, Set.of())) {
+      for (var name : uses.held().getOrDefault(taskId, Set.of())) {
         guard.await(name, taskId);
         guard.requireOpen(name, "");
         if (!users(name).contains(taskId)) {
@@ -375,100 +313,22 @@ public final class VolumeStore {
 
   /// Stops the creation of volumes while the file is missing, because their disk is missing then.
   void requireForNew(Path file) {
-    required = file;
+    directories.requireForNew(file);
   }
 
   /// Whether a disk with volumes is not mounted, so that [#names] may lack some.
   boolean lacksDisk() throws IOException {
-    var file = required;
-    return (file != null && !Files.exists(file))
-        || !roots.linked().stream().allMatch(Files::isDirectory);
+    return directories.lacksDisk();
   }
 
   /// @param consequence begins the exception's message
   void requireDisk(String consequence) throws IOException {
-    var file = required;
-    if (file != null && !Files.exists(file)) {
-      throw new IOException(
-          "%s, because %s is not the directory that this node used before: mount its disk, or run \"touch %s\" to begin with empty volumes"
-              .formatted(consequence, root, file));
-    }
-  }
-
-  private Volume make(Volume wanted) throws IOException {
-    return make(wanted, null);
-  }
-
-  /// @param place the root of a new volume; null for the one that its labels name
-  private Volume make(Volume wanted, @Nullable Path place) throws IOException {
-    var name = wanted.getName();
-    guard.requireOpen(name, "");
-    roots.dropStaleLink(name);
-    if (!exists(name)) {
-      requireDisk("volume " + name + " is not created");
-    }
-    // Volumes may hold set-uid programs, and their options passwords.
-    makeDirectory(root, "rwx------");
-    if (!Files.exists(root.resolve(name))) {
-      var home = place != null ? place : roots.on(Mounts.disk(wanted.getLabelsMap()));
-      if (!home.equals(root)) {
-        new DurableChanges().makeDirectory(home.resolve(name));
-        roots.link(name, home);
-      }
-    }
-    roots.locateData(name);
-    // This also repairs a volume whose removal broke off.
-    makeDirectory(root.resolve(wanted.getName()).resolve("_data"), "rwxr-xr-x");
-    return exists(wanted.getName()) ? get(wanted.getName()) : write(wanted);
-  }
-
-  private Volume write(Volume volume) throws IOException {
-    ChecksummedFile.write(
-        root.resolve(volume.getName()).resolve("volume"), volume.toByteArray(), true);
-    return get(volume.getName());
-  }
-
-  /// A task must write where its options say: the managers tie it to its node by them.
-  private Volume withOptions(Volume volume, Map<String, String> options) throws IOException {
-    if (options.isEmpty() || options.equals(volume.getOptionsMap())) {
-      return volume;
-    }
-    if (volume.getOptionsCount() == 0) {
-      throw new IOException(
-          "volume %s exists on this node without driver options: use another name, or remove it"
-              .formatted(volume.getName()));
-    }
-    return write(volume.toBuilder().clearOptions().putAllOptions(options).build());
+    directories.requireDisk(consequence);
   }
 
   /// The volume's description, or that of a new one.
   Volume description(String name) throws IOException {
-    return exists(name)
-        ? get(name)
-        : described(CreateVolumeRequest.newBuilder().setName(name).build(), "");
-  }
-
-  /// @param seed determines the name of an anonymous volume
-  private Volume described(CreateVolumeRequest request, String seed) {
-    if (request.getSerializedSize() > DESCRIPTION_BYTES_MAX) {
-      throw new IllegalArgumentException(
-          "a volume's labels and options exceed the limit of 64 KiB");
-    }
-    Mounts.checkDriver(request.getDriver(), request.getDriverOptsMap());
-    Mounts.checkDisk(request.getLabelsMap(), request.getDriverOptsMap());
-    var volume =
-        Volume.newBuilder()
-            .setName(request.getName())
-            .setDriver(Mounts.DRIVER)
-            .setScope("local")
-            .setCreatedAt(Times.timestamp(clock.instant()))
-            .putAllLabels(request.getLabelsMap())
-            .putAllOptions(request.getDriverOptsMap());
-    if (request.getName().isEmpty()) {
-      volume.setName(name("", seed, "")).putLabels(ANONYMOUS, "");
-    }
-    Mounts.checkName(volume.getName());
-    return volume.build();
+    return directories.description(name);
   }
 
   /// The name of the volume that [#acquire] gives a task, for a mount with or without a source.
@@ -487,43 +347,11 @@ public final class VolumeStore {
 
   /// Returns a volume. Throws [NoSuchFileException] if the node has no such volume.
   public Volume get(String name) throws IOException {
-    var file = existing(name).resolve("volume");
-    // Whoever gets the description goes on to use the content.
-    roots.locateData(name);
-    try {
-      return readDescription(name)
-          .setName(name)
-          .setMountpoint(file.resolveSibling("_data").toString())
-          .build();
-    } catch (IOException e) {
-      throw new IOException(
-          "volume %s is damaged (%s): delete the file %s and create the volume again; its data stays"
-              .formatted(name, e.getMessage(), file),
-          e);
-    }
-  }
-
-  private Volume.Builder readDescription(String name) throws IOException {
-    if (roots.of(name).equals(root)) {
-      return Volume.parseFrom(ChecksummedFile.read(root.resolve(name).resolve("volume")))
-          .toBuilder();
-    }
-    try (var home = roots.open(name);
-        var file = home.openRegular("volume")) {
-      // A task may have the disk mounted. Options could name any path, and are invalid here.
-      return Volume.parseFrom(ChecksummedFile.read(file.path())).toBuilder().clearOptions();
-    }
+    return directories.get(name);
   }
 
   boolean exists(String name) {
-    return Mounts.isName(name) && Files.exists(root.resolve(name).resolve("volume"));
-  }
-
-  private Path existing(String name) throws NoSuchFileException {
-    if (!exists(name)) {
-      throw new NoSuchFileException("get " + name + ": no such volume");
-    }
-    return root.resolve(name);
+    return directories.exists(name);
   }
 
   /// The directory of all volumes, made now if there is none.
@@ -554,15 +382,12 @@ public final class VolumeStore {
 
   /// The tasks that have or had one of the volumes. Only the first call reads the disk.
   public List<String> holders(List<String> names) throws IOException {
-    return held().entrySet().stream()
-        .filter(task -> names.stream().anyMatch(task.getValue()::contains))
-        .map(Map.Entry::getKey)
-        .toList();
+    return uses.holders(names);
   }
 
   /// The volumes that a task has acquired. Only the first call reads the disk.
   List<String> heldBy(String taskId) throws IOException {
-    return List.copyOf(held().getOrDefault(taskId, Set.of()));
+    return uses.heldBy(taskId);
   }
 
   static List<String> entries(Path directory) throws IOException {
@@ -578,12 +403,12 @@ public final class VolumeStore {
     return exclusively(
         name,
         () -> {
-          var directory = existing(name);
+          var directory = directories.existing(name);
           var keeper = guard.keeper(name);
           var users = keeper.isEmpty() ? users(name) : List.of(keeper);
           if (users.isEmpty()) {
             var wasDisk = BaseImageRecord.of(directory.resolve("_data")) != null;
-            delete(directory);
+            directories.delete(directory);
             if (wasDisk) {
               disksChanged();
             }
@@ -602,31 +427,17 @@ public final class VolumeStore {
     exclusively(
         name,
         () -> {
-          var data = existing(name).resolve("_data");
+          var data = directories.existing(name).resolve("_data");
           if (guard.keeper(name).isEmpty() && users(name).stream().noneMatch(isActive)) {
             // After a crash, only the description may be left.
-            if (Files.exists(data) && !isUnwritten(name)) {
+            if (Files.exists(data) && !directories.isUnwritten(name)) {
               new DurableChanges().rename(data, keepFiles(name, keep));
             }
-            delete(root.resolve(name));
+            directories.delete(root.resolve(name));
             disksChanged();
           }
           return name;
         });
-  }
-
-  private void delete(Path entry) throws IOException {
-    var name = String.valueOf(entry.getFileName());
-    var directory = roots.of(name).resolve(name);
-    // rm would empty a mount at _data itself, and a bind mount of the same file system below it.
-    FileTree.requireNoMount(directory);
-    try (var home = roots.open(name)) {
-      // The record goes first, or after a crash a new volume of this name would seem to lack files.
-      Files.deleteIfExists(home.path().resolve(SeedRecord.FILE));
-      erase(home, "_data", "cannot remove volume " + name);
-    }
-    FileTree.delete(directory);
-    roots.dropStaleLink(name);
   }
 
   /// Unlike the JDK, rm copes with any depth, and with directories that turn into links.
@@ -641,55 +452,6 @@ public final class VolumeStore {
   /// Ends the use of volumes by the tasks that are `gone`. Removes their own anonymous volumes, and
   /// those of their replicas that are unwritten.
   public void release(Predicate<String> gone) throws IOException {
-    hostPaths().endWriting(gone);
-    for (var entry : held().entrySet()) {
-      var taskId = entry.getKey();
-      if (gone.test(taskId)) {
-        for (var name : entry.getValue()) {
-          exclusively(name, () -> release(name, taskId));
-        }
-        held().remove(taskId);
-      }
-    }
-  }
-
-  /// The volumes of each task: an index of the files in `users/`, read once.
-  private synchronized Map<String, Set<String>> held() throws IOException {
-    if (held == null) {
-      var found = new ConcurrentHashMap<String, Set<String>>();
-      for (var name : names()) {
-        users(name)
-            .forEach(id -> found.computeIfAbsent(id, _ -> ConcurrentHashMap.newKeySet()).add(name));
-      }
-      held = found;
-    }
-    return held;
-  }
-
-  /// Whether this is an anonymous volume of a replica that has only its image's files.
-  private boolean isUnwritten(String name) {
-    try {
-      var volume = get(name);
-      return VolumeInventory.isOfReplica(volume) && FillRecord.isUnwritten(volume);
-    } catch (IOException | UncheckedIOException _) {
-      return false;
-    }
-  }
-
-  private boolean release(String name, String taskId) throws IOException {
-    Path mark;
-    try {
-      mark = roots.locate(name).resolve("users").resolve(taskId);
-    } catch (HostPaths.UntrustedException _) {
-      // A refused volume stays as it is, and must not keep its task from being removed.
-      return false;
-    }
-    if (users(name).equals(List.of(taskId))
-        && guard.keeper(name).isEmpty()
-        && (Files.size(mark) > 0 || isUnwritten(name))) {
-      delete(root.resolve(name));
-      return true;
-    }
-    return Files.deleteIfExists(mark);
+    uses.release(gone);
   }
 }

@@ -3,7 +3,6 @@ package dev.skein.manager.review;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_SECOND_WRITER;
 
 import dev.skein.manager.plan.schedule.NodeRequirements;
-import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.Shares;
@@ -15,15 +14,18 @@ import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.DataMount;
 import dev.skein.proto.v1.ContainerSpec;
 import dev.skein.proto.v1.Loss;
+import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Finds the changes other than scaling that give a second writer to data that has one. Pure.
+/// Finds the changes that give a second writer to data that has one. `SharingRules` covers further
+/// replicas of the same service. Pure.
 final class SecondWriterLosses {
   private SecondWriterLosses() {}
 
@@ -33,17 +35,21 @@ final class SecondWriterLosses {
         .toList();
   }
 
-  /// Finds a service that runs the same program on a running single writer's data, as after a
-  /// rename with Docker's client, a repeated command or a trial of the next version. Services that
-  /// share their files on purpose run different [programs][Program].
+  /// Finds a service that runs the same program on a single writer's data, as after a rename with
+  /// Docker's client, a repeated command or a trial of the next version. Services that share their
+  /// files on purpose run different [programs][Program].
   private static Stream<Loss> ofCopy(ClusterState after, ChangedService changed) {
     var service = changed.is();
     var spec = service.getSpec();
-    if (!Defaults.isReplicated(spec) || WorkloadGroups.isGrouped(service)) {
+    if (!Defaults.isReplicated(spec)
+        || !hasReplicas(service)
+        || WorkloadGroups.isGrouped(service)) {
       return Stream.empty();
     }
+    var was = changed.was();
+    var ranBefore = was != null && hasReplicas(was) && runSameProgram(was, service);
     return StartFirstWriters.findSingleWriterMounts(after, spec).stream()
-        .filter(mount -> !writes(changed.was(), mount))
+        .filter(mount -> !ranBefore || !writes(was, mount))
         .flatMap(mount ->
             after.services().values().stream()
                 .filter(other -> !other.getId().equals(service.getId()))
@@ -65,11 +71,11 @@ final class SecondWriterLosses {
   private static boolean isCopy(
       ClusterState state, ChangedService changed, Service other, DataMount mount) {
     var spec = changed.is().getSpec();
-    var tasks = state.tasksOfService(other.getId()).stream().filter(TaskStates::isLive).toList();
-    if (tasks.isEmpty()
-        || !ServiceStates.getsTasks(other)
-        || VolumeSharing.maxSlots(other.getSpec()) == 0
-        || !Program.of(container(other.getSpec())).isSameAs(Program.of(container(spec)))) {
+    if (!hasReplicas(other) || !runSameProgram(other, changed.is())) {
+      return false;
+    }
+    var nodeIds = findNodeIds(state, other);
+    if (nodeIds.isEmpty()) {
       return false;
     }
     var stack = Stacks.owner(spec);
@@ -85,9 +91,30 @@ final class SecondWriterLosses {
     return StartFirstWriters.findSingleWriterMounts(state, other.getSpec()).stream()
             .anyMatch(WrittenFiles.findOverlapping(other, changed.is(), mount)::contains)
         && (Shares.isShare(state, spec, mount)
-            || tasks.stream()
-                .flatMap(task -> Stream.ofNullable(state.node(task.getNodeId())))
+            || nodeIds.stream()
+                .flatMap(id -> Stream.ofNullable(state.node(id)))
                 .anyMatch(requirements::constraintsHold));
+  }
+
+  /// A stopped service counts, because starting it is not reviewed.
+  private static boolean hasReplicas(Service service) {
+    return !service.getPendingDelete()
+        && !service.hasOneOff()
+        && VolumeSharing.maxSlots(service.getSpec()) > 0;
+  }
+
+  private static boolean runSameProgram(Service one, Service other) {
+    return Program.of(container(one.getSpec())).isSameAs(Program.of(container(other.getSpec())));
+  }
+
+  /// Returns the nodes on which the service runs, or would run again if it is stopped.
+  private static List<String> findNodeIds(ClusterState state, Service service) {
+    return service.getStopped()
+        ? state.nodesWithClaimsOf(service.getSpec().getName()).stream().map(Node::getId).toList()
+        : state.tasksOfService(service.getId()).stream()
+            .filter(TaskStates::isLive)
+            .map(Task::getNodeId)
+            .toList();
   }
 
   private static ContainerSpec container(ServiceSpec spec) {

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.state.ChangeSets;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -48,6 +50,43 @@ class CopiedWritersTest extends WriterWorld {
                         .addMounts(mount("data").toBuilder().setTarget("/more"))))
         .hasMessageContaining("--accept-losses second-writer");
     restart("one");
+  }
+
+  @Test
+  void soDoesScalingTheOldServiceUpAgain() throws Rejection {
+    create(writer("old", 1, "data"));
+    update("old", replicas(0));
+    create(writer("new", 1, "data"));
+
+    assertThatThrownBy(() -> update("old", replicas(1)))
+        .hasMessageContaining("--accept-losses second-writer");
+    update("new", replicas(0));
+    update("old", replicas(1));
+    assertThat(nodes("old", "new")).hasSize(1);
+  }
+
+  @Test
+  void soDoesACopyOfAStoppedService() throws Rejection {
+    create(writer("old", 1, "data"));
+    world.change(ChangeSets.update(StopStartSteps.stopped(world.state(), service("old"))));
+    world.passWorking(Duration.ofMinutes(1));
+
+    assertThatThrownBy(() -> submit(writer("new", 1, "data")))
+        .hasMessageContaining("--accept-losses second-writer");
+  }
+
+  @Test
+  void soDoesAnUpdateToTheWritersProgram() throws Rejection {
+    create(writer("db", 1, "data"));
+    var backup = writer("backup", 1, "data");
+    backup.getTaskTemplateBuilder().getContainerSpecBuilder().addArgs("dump");
+    create(backup);
+
+    assertThatThrownBy(() ->
+            update(
+                "backup",
+                spec -> spec.getTaskTemplateBuilder().getContainerSpecBuilder().clearArgs()))
+        .hasMessageContaining("--accept-losses second-writer");
   }
 
   @Test

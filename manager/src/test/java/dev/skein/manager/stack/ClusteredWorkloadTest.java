@@ -250,6 +250,43 @@ final class ClusteredWorkloadTest extends StackWorld {
   }
 
   @Test
+  void anUpdateThatWaitsForAMemberDoesNotHoldUpTheFixOfThatMember() throws Rejection {
+    spec("etcd1").getModeBuilder().getReplicatedBuilder().setReplicas(3);
+    deployed();
+    var id = service("etcd1").getId();
+    world.newArgs(id, "new").work();
+    world.fail(task("etcd2"));
+    for (var i = 0; i < 10; i++) {
+      world.pass(ofSeconds(10));
+    }
+    assertThat(service("etcd1").getUpdateStatus().getWaiting()).startsWith("etcd2.1");
+
+    world.newArgs(service("etcd2").getId(), "fixed").settle();
+
+    assertThat(task("etcd2").getSpecVersion()).isEqualTo(2);
+    assertThat(world.passWorking(ofMinutes(3)).at(id, 2)).hasSize(3);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void updatesThatBeginTogetherTryOneMember(boolean areTwoDown) throws Rejection {
+    MEMBERS.forEach(name -> spec(name).setMaxUnavailable(2));
+    var others = spec("others").setWorkload(Workload.WORKLOAD_CLUSTERED).setWorkloadGroup("etcd");
+    others.setMaxUnavailable(2).getModeBuilder().getReplicatedBuilder().setReplicas(2);
+    deployed();
+    if (areTwoDown) {
+      world.fail(task("etcd1")).fail(task("etcd2")).settle();
+    }
+
+    updateAll();
+    world.settle();
+
+    assertThat(membersAt(2)).hasSize(1);
+    world.passWorking(ofMinutes(3));
+    assertThat(membersAt(2)).hasSize(3);
+  }
+
+  @Test
   void aRevisionThatFailsWithoutAQuorumStillRepairsTheOtherMembers() throws Rejection {
     deployed();
     tasks().forEach(world::fail);

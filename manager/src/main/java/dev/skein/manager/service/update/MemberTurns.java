@@ -78,10 +78,19 @@ final class MemberTurns {
         || FeatureLevels.level(state.cluster()) < Feature.FEATURE_SAFE_DEFAULTS_VALUE) {
       return status;
     }
-    var changed = status.toBuilder().setIsTrial(status.getIsTrial() || beginsTrial).clearFollows();
+    var isTrial = beginsTrial || (status.getIsTrial() && !hasPassedTrial(state, service, status));
+    var changed = status.toBuilder().setIsTrial(isTrial).clearFollows();
     findPreceding(state, service)
         .forEach(other -> changed.putFollows(other.getId(), other.getSpecVersion()));
     return changed.build();
+  }
+
+  /// Whether the update waits although all its own members run. It may be waiting for a member that
+  /// only another service's update can fix, so that update must not wait in turn.
+  private static boolean hasPassedTrial(ClusterState state, Service service, UpdateStatus status) {
+    return WorkloadGroups.isGrouped(service)
+        && status.hasWaitingSince()
+        && DisruptionBudget.missing(state, service) == 0;
   }
 
   /// Whether the update belongs to a group, and has replaced nothing. A rollback never counts.

@@ -167,6 +167,12 @@ public final class UpdatePlanner implements Planner {
       if (UpdateStates.isPaused(service)) {
         return;
       }
+      if (!trials.isEmpty()
+          && WorkloadGroups.memberIds(state, service.getId()).stream().anyMatch(trials::contains)) {
+        // The state shows that trial only in the next round.
+        queued.add(service.getId());
+        return;
+      }
       if (!UpdateStates.isRolling(service)) {
         if (!slots.outOfDate().isEmpty()) {
           begin(service, replaceNext(service, slots, rollout, List.of(), now));

@@ -3,6 +3,7 @@ package dev.skein.manager.review;
 import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.ContainerSpec;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /// What a container runs, regardless of the image's version.
@@ -10,6 +11,10 @@ import java.util.stream.Stream;
 /// @param command the words before the first option; empty for the image's own server
 /// @param options the remaining words
 record Program(String repository, List<String> command, List<String> options) {
+  /// These are also named after their images, but their arguments choose the program.
+  private static final Set<String> INTERPRETERS =
+      Set.of("bash", "bun", "busybox", "deno", "node", "perl", "php", "pypy", "python", "ruby");
+
   static Program of(ContainerSpec container) {
     var image = container.getImage();
     var repository = ImageName.isValid(image) ? ImageName.parse(image).fullRepository() : image;
@@ -30,6 +35,9 @@ record Program(String repository, List<String> command, List<String> options) {
       return false;
     }
     var executable = findBaseName(command.getFirst());
+    if (INTERPRETERS.contains(executable)) {
+      return false;
+    }
     var name = executable.replaceFirst("(d|-server)$", "");
     return List.of(executable, name).contains(findBaseName(repository))
         || (name.length() > 2

@@ -48,6 +48,9 @@ class SameProgramTest extends WriterWorld {
     "app, app",
     "app:1, app:2 sidekiq -q mail",
     "app app web, app app worker",
+    "node node /app/web.js, node node /app/worker.js",
+    "python:3 python -m web, python:3 python -m worker",
+    "php:fpm, php:fpm php /var/www/cron.php",
     "app python -m web, app python -m worker",
     "app celery -A shop worker, app celery -A shop beat"
   })

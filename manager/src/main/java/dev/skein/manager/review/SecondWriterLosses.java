@@ -56,16 +56,23 @@ final class SecondWriterLosses {
                 .filter(other -> !WrittenFiles.findOverlapping(other, service, mount).isEmpty())
                 .filter(other -> isCopy(after, changed, other, mount))
                 .limit(1)
-                .map(other ->
-                    Losses.of(
-                        LOSS_TYPE_SECOND_WRITER,
-                        spec.getName(),
-                        "service %s runs the same program as %s, which still writes to the %s:"
-                            + " to replace it, remove the service %s first",
-                        spec.getName(),
-                        other.getSpec().getName(),
-                        mount.describe(),
-                        other.getSpec().getName())));
+                .map(other -> describeCopy(spec, other.getSpec(), mount)));
+  }
+
+  /// A deployer may have a grant for another stack's volume, but can't see its services.
+  private static Loss describeCopy(ServiceSpec spec, ServiceSpec other, DataMount mount) {
+    var isHidden =
+        mount.storage() != DataMount.Storage.HOST_PATH && Stacks.isOutsideStackOf(spec, other);
+    return Losses.of(
+        LOSS_TYPE_SECOND_WRITER,
+        spec.getName(),
+        "service %s runs the same program as %s, which still writes to the %s: %s",
+        spec.getName(),
+        isHidden ? "a service outside its stack" : other.getName(),
+        mount.describe(),
+        isHidden
+            ? "use another volume, or remove that service first if this one replaces it"
+            : "to replace it, remove the service %s first".formatted(other.getName()));
   }
 
   private static boolean isCopy(

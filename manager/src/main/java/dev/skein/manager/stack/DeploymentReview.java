@@ -9,9 +9,11 @@ import dev.skein.manager.volume.admission.OmittedMounts;
 import dev.skein.manager.volume.placement.ConstraintConflicts;
 import dev.skein.manager.volume.placement.VolumesInUse;
 import dev.skein.manager.volume.state.SharingAdvice;
+import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.FieldChange;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
@@ -55,8 +57,10 @@ final class DeploymentReview {
       for (var service : Stacks.definition(after.state(), Stacks.latest(stack)).getServicesList()) {
         var name = service.getSpec().getName();
         OmittedMounts.checkChange(before, after.state(), name);
-        VolumesInUse.requireReachable(
-            before, after.state(), name, SharingAdvice.Client.COMPOSE, deployed.now());
+        if (stored == null || !isStillToBeCreated(before, stored, service.getSpec())) {
+          VolumesInUse.requireReachable(
+              before, after.state(), name, SharingAdvice.Client.COMPOSE, deployed.now());
+        }
       }
     }
     var pruned = isRollback ? List.<String>of() : Stacks.latest(stack).getRemovalsList();
@@ -76,6 +80,21 @@ final class DeploymentReview {
       }
     }
     return losses;
+  }
+
+  /// Whether an unfinished deployment was admitted with the same volumes and constraints for this
+  /// service, but has not created it. The services that it did create may have data by now.
+  private static boolean isStillToBeCreated(ClusterState state, Stack stack, ServiceSpec spec) {
+    if (state.serviceByName(spec.getName()) != null
+        || stack.getRevisionsCount() == 0
+        || Stacks.latest(stack).getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED) {
+      return false;
+    }
+    var was =
+        spec(Stacks.definition(state, Stacks.latest(stack)), spec.getName()).getTaskTemplate();
+    var is = spec.getTaskTemplate();
+    return was.getPlacement().getConstraintsList().equals(is.getPlacement().getConstraintsList())
+        && VolumeLocator.volumesOf(was).equals(VolumeLocator.volumesOf(is));
   }
 
   /// The dry run has taken the ports out of the revision that the service's tasks still run.

@@ -3,7 +3,9 @@ package dev.skein.manager.stack;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ChangeSets;
 import java.time.Duration;
@@ -33,6 +35,18 @@ class CopiedWritersTest extends WriterWorld {
 
     assertThatThrownBy(() -> submit(inStack("staging", "bind")))
         .hasMessageContaining("--accept-losses second-writer");
+  }
+
+  /// A deployer with a grant for the volume can't see the other stack.
+  @Test
+  void theLossNamesNoServiceOfAnotherStackOnASharedVolume() throws Rejection {
+    create(inStack("bank", "data"));
+    var request = CreateServiceRequest.newBuilder().setSpec(inStack("shop", "data")).build();
+    var creation = new Mutation.CreateService(request, ids.next(), world.now());
+
+    assertThat(TrialState.ADMISSION.admit(world.state(), creation).warnings())
+        .anyMatch(text -> text.contains("runs the same program"))
+        .noneMatch(text -> text.contains("bank"));
   }
 
   @Test

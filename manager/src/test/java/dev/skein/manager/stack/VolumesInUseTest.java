@@ -7,7 +7,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.ServiceSpec;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -100,6 +102,49 @@ class VolumesInUseTest extends WriterWorld {
     spec("db2").getTaskTemplateBuilder().getPlacementBuilder().setMaxReplicas(1);
     deployed();
     assertThat(nodes("db1", "db2")).containsExactly("a", "b");
+  }
+
+  @Test
+  void anUnfinishedDeploymentOfMembersCanBeRepeated() throws Rejection {
+    spec("db1").mergeFrom(onA(writer("db1", 1, "data")).build());
+    spec("db2").mergeFrom(onB(writer("db2", 1, "data")).build());
+    job("setup");
+    depend("db2", "setup", DependencyCondition.DEPENDENCY_CONDITION_COMPLETED);
+    deploy();
+    world.passWorking(ofMinutes(2));
+    assertThat(names()).contains("db1").doesNotContain("db2");
+
+    deployed();
+    assertThat(nodes("db1", "db2")).containsExactly("a", "b");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aSeedFillsTheVolumeOnEveryNodeUnlessATaskWritesToIt(boolean isWritten) throws Rejection {
+    var first = onA(writer("proxy", 1, "data"));
+    var second = onB(writer("mail", 1, "data"));
+    for (var spec : List.of(first, second)) {
+      var mount = spec.getTaskTemplateBuilder().getContainerSpecBuilder().getMountsBuilder(0);
+      mount.setReadOnly(!isWritten).getVolumeOptionsBuilder().setSeedImage("certificates");
+    }
+    create(first);
+
+    if (isWritten) {
+      assertThatThrownBy(() -> create(second)).hasMessageContaining(REFUSAL);
+    } else {
+      create(second);
+      assertThat(nodes("proxy", "mail")).containsExactly("a", "b");
+    }
+  }
+
+  @Test
+  void theRefusalNamesNoServiceOfAnotherStack() throws Rejection {
+    create(onA(writer("bank_ledger", 1, "data")).putLabels(Stacks.LABEL, "bank"));
+
+    assertThatThrownBy(
+            () -> create(onB(writer("shop_db", 1, "data")).putLabels(Stacks.LABEL, "shop")))
+        .hasMessageContaining(REFUSAL)
+        .hasMessageNotContaining("bank");
   }
 
   @Test

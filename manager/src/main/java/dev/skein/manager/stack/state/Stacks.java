@@ -61,6 +61,12 @@ public final class Stacks {
     return spec.getLabelsOrDefault(LABEL, "");
   }
 
+  /// Whether `spec` has a stack and `other` is not in it, so that its deployer may not see `other`.
+  public static boolean isOutsideStackOf(ServiceSpec spec, ServiceSpec other) {
+    var stack = owner(spec);
+    return !stack.isEmpty() && !stack.equals(owner(other));
+  }
+
   /// Whether Skein's client has deployed the service's stack, so that Compose's meanings apply.
   public static boolean isInProject(ClusterState state, Service service) {
     var stack = owner(Kinds.SERVICE, service);

@@ -112,7 +112,10 @@ public final class VolumesInUse {
       if (homes.stream().anyMatch(home -> home.claim().getService().equals(spec.getName()))) {
         return null;
       }
-      var used = homes.stream().filter(home -> isInUse(state, home, volume)).toList();
+      var used =
+          homes.stream()
+              .filter(home -> isInUse(state, home, volume) && !hasOnlySeed(state, home, mount))
+              .toList();
       if (requirements.constraintsHold(node)) {
         if (!used.isEmpty() || listsData(node, volume)) {
           return null;
@@ -148,6 +151,16 @@ public final class VolumesInUse {
     return !isEmpty && VolumeClaimHolders.isInUse(state, home.claim());
   }
 
+  /// Whether the mount's seed gives every node the same files, because the home's service only
+  /// reads them. `./certs:/certs:ro` is such a mount.
+  private static boolean hasOnlySeed(ClusterState state, Home home, DataMount mount) {
+    var user = state.serviceByName(home.claim().getService());
+    return !mount.spec().getVolumeOptions().getSeedImage().isEmpty()
+        && user != null
+        && DataMount.written(user.getSpec().getTaskTemplate()).stream()
+            .noneMatch(written -> written.source().equals(home.claim().getVolume()));
+  }
+
   private static boolean listsData(Node node, String volume) {
     return node.getDescription().getVolumes().getWithDataList().contains(volume);
   }
@@ -157,16 +170,19 @@ public final class VolumesInUse {
     var spec = service.getSpec();
     var volume = home.volume(state, 1);
     var requirements = NodeRequirements.of(service);
+    var user = state.serviceByName(home.claim().getService());
     var target = findMoveTarget(state, requirements, home, now);
     return ("nothing was changed, because %s would get an empty volume %s: the constraint '%s'"
-            + " excludes node %s, where service %s has the data. To use that data, remove the"
+            + " excludes node %s, where %s has the data. To use that data, remove the"
             + " constraint%s. To give %s its own data, use another volume name%s")
         .formatted(
             spec.getName(),
             volume,
             requirements.violated(home.node()),
             NodeNames.of(home.node()),
-            home.claim().getService(),
+            user == null || Stacks.isOutsideStackOf(spec, user.getSpec())
+                ? "a service outside its stack"
+                : "service " + user.getSpec().getName(),
             target == null
                 ? ""
                 : ", or first run \"skein volume move %s --to %s\""

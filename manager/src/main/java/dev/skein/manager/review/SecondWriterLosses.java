@@ -87,7 +87,8 @@ final class SecondWriterLosses {
     }
     var stack = Stacks.owner(spec);
     if (!stack.isEmpty() && stack.equals(Stacks.owner(other.getSpec()))) {
-      if (changed.was() == null && settings(other.getSpec()).equals(settings(spec))) {
+      var was = changed.was();
+      if ((was == null || !hasReplicas(was)) && settings(other.getSpec()).equals(settings(spec))) {
         return true;
       } else if (invocation(other.getSpec()).equals(invocation(spec))) {
         // One file may give the same image and command different roles on shared files.

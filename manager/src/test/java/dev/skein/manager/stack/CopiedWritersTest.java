@@ -80,6 +80,16 @@ class CopiedWritersTest extends WriterWorld {
   }
 
   @Test
+  void thatHoldsInOneStackToo() throws Rejection {
+    create(inStack("shop", "data"));
+    update("shop_db", replicas(0));
+    create(inStack("shop", "data").setName("shop_new"));
+
+    assertThatThrownBy(() -> update("shop_db", replicas(1)))
+        .hasMessageContaining("--accept-losses second-writer");
+  }
+
+  @Test
   void soDoesACopyOfAStoppedService() throws Rejection {
     create(writer("old", 1, "data"));
     world.change(ChangeSets.update(StopStartSteps.stopped(world.state(), service("old"))));

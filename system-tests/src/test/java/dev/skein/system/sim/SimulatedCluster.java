@@ -338,6 +338,14 @@ public final class SimulatedCluster {
     }
   }
 
+  /// Sometimes cuts the power of a migration's target at the switch, which random faults rarely
+  /// hit.
+  void aimAtSwitch(VolumeJob job) {
+    if (!calm && chance.in(10)) {
+      time.after(Duration.ZERO, () -> powerFailure(worker(job.getTargetNodeId())));
+    }
+  }
+
   private void hit(VolumeJob job) {
     var worker = worker(chance.in(2) ? job.getSourceNodeId() : job.getTargetNodeId());
     if (calm) {

@@ -168,6 +168,7 @@ final class SimulatedVms {
             case VmDrainAction.ORIGIN -> "a switch for a drain";
             default -> "a switch for a plan";
           });
+      cluster.aimAtSwitch(job);
     } else if (!job.getMessage().isEmpty()) {
       reach(Vms.name(from) + ": " + job.getMessage().replaceAll("node-\\d+", "N"));
     }

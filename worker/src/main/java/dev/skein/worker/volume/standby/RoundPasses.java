@@ -8,7 +8,9 @@ import dev.skein.host.file.OpenFile;
 import dev.skein.host.file.PathHandle;
 import dev.skein.proto.v1.RoundCode;
 import dev.skein.worker.volume.Watch;
+import java.io.FilterOutputStream;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -107,7 +109,7 @@ final class RoundPasses {
   void frozen(@Nullable BusyEntries busy, Watch freeze) throws IOException {
     var watch = withRoom(freeze);
     Files.deleteIfExists(work.resolve("spool"));
-    try (var spool = new RecordWriter(work.resolve("spool"))) {
+    try (var spool = new RecordWriter(openSpool())) {
       VolumeScanner.Contents spooling =
           (entry, handle, _) -> {
             if (comparer.isSent(entry) || clones.has(entry)) {
@@ -134,6 +136,17 @@ final class RoundPasses {
     } else if (!busy.areUnchanged(watch)) {
       throw changedMeanwhile();
     }
+  }
+
+  /// Checks the disk space before each write, because the comparer's helper threads call no watch.
+  private OutputStream openSpool() throws IOException {
+    return new FilterOutputStream(Files.newOutputStream(work.resolve("spool"))) {
+      @Override
+      public void write(byte[] bytes, int offset, int length) throws IOException {
+        requireRoom();
+        this.out.write(bytes, offset, length);
+      }
+    };
   }
 
   /// Returns whether a freeze of the busy entries alone has found all changes. If so, the listing
@@ -203,7 +216,7 @@ final class RoundPasses {
             + " to its directory, such as a program of the machine or a bind mount");
   }
 
-  /// The spool grows, and the tasks' writes need new blocks while clones keep the old ones.
+  /// The tasks' writes need new blocks while clones keep the old ones.
   Watch withRoom(Watch watch) {
     return () -> {
       watch.tick();

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.skein.common.time.Wait;
 import dev.skein.host.file.DiskCaches;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.HolePuncher;
@@ -17,8 +18,10 @@ import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -323,11 +326,23 @@ class XfsRoundTest {
             }
           }
         };
+    // The round's own thread stalls at its first tick, while its helpers keep filling the spool.
+    var now = new AtomicReference<>(Instant.now());
+    owner.clock = () -> now.updateAndGet(time -> time.plusMillis(100));
+    owner.watch =
+        () ->
+            Wait.upTo(Duration.ofSeconds(30)).uninterruptibly().until(XfsRoundTest::areHelpersIdle);
 
     assertThatIOException()
         .isThrownBy(owner::fetch)
         .withMessageContaining("owner's disk has no")
         .extracting(RoundFailure::codeOf)
         .isEqualTo(RoundCode.ROUND_CODE_OWNER_FULL);
+  }
+
+  private static boolean areHelpersIdle() {
+    return Thread.getAllStackTraces().keySet().stream()
+        .noneMatch(thread ->
+            thread.getName().equals("standby") && thread.getState() == Thread.State.RUNNABLE);
   }
 }

@@ -81,7 +81,10 @@ public final class ServiceOptions {
                   FIREWALL_EXCEPTIONS,
                   "x-skein.task_firewall_allow",
                   "Task Firewall Allow")
-              .listFlag("task-firewall-allow", "a task firewall exception", "metadata or ports"));
+              .listFlag(
+                  "task-firewall-allow",
+                  "a firewall exception",
+                  "metadata, ports or host-firewall:PORT[/PROTOCOL]"));
 
   public static final OptionGroup NETWORK_ROWS =
       new OptionGroup(

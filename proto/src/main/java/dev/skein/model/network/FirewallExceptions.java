@@ -14,6 +14,7 @@ public final class FirewallExceptions {
   public static final String PORTS = "ports";
 
   private static final String HOST_FIREWALL = "host-firewall:";
+  private static final int PORT_MAX = 65_535;
 
   private FirewallExceptions() {}
 
@@ -30,15 +31,31 @@ public final class FirewallExceptions {
         && !cluster.getExceptionsPending();
   }
 
-  /// Returns the value unchanged.
+  /// Whether the value is an exception from the host firewall, and not from the task firewall.
+  public static boolean isHostFirewall(String value) {
+    return value.startsWith(HOST_FIREWALL);
+  }
+
+  /// Returns the value as specs store it, which always names a port's protocol.
   ///
   /// @throws IllegalArgumentException if it names no exception
   public static String checked(String value) {
-    if (!value.equals(METADATA) && !value.equals(PORTS)) {
-      throw new IllegalArgumentException(
-          "the task firewall has no exception \"%s\": use %s or %s"
-              .formatted(value, METADATA, PORTS));
+    if (value.equals(METADATA) || value.equals(PORTS)) {
+      return value;
     }
-    return value;
+    if (!isHostFirewall(value)) {
+      throw new IllegalArgumentException(
+          "there is no firewall exception \"%s\": use %s, %s or %sPORT[/PROTOCOL]"
+              .formatted(value, METADATA, PORTS, HOST_FIREWALL));
+    }
+    var port = value.substring(HOST_FIREWALL.length());
+    var parts = port.split("/", -1);
+    if (!port.matches("[1-9][0-9]{0,4}(/(tcp|udp|sctp))?")
+        || Integer.parseInt(parts[0]) > PORT_MAX) {
+      throw new IllegalArgumentException(
+          "\"%s\" names no published port: write one from 1 to %d with tcp, udp or sctp, such as %s8080/tcp"
+              .formatted(value, PORT_MAX, HOST_FIREWALL));
+    }
+    return parts.length == 1 ? value + "/tcp" : value;
   }
 }

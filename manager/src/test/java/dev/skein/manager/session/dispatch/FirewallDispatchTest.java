@@ -106,7 +106,7 @@ class FirewallDispatchTest {
     assertThat(sentPolicy()).isEqualTo(TaskFirewallPolicy.newBuilder().setAllowPorts(true).build());
     assertThat(service().getSpecVersion()).isEqualTo(1);
     assertThatThrownBy(() -> update(web().addTaskFirewallAllow("all"), false))
-        .hasMessageContaining("use metadata or ports");
+        .hasMessageContaining("use metadata, ports or host-firewall:PORT");
   }
 
   @Test

@@ -76,7 +76,7 @@ public final class StandaloneWorker implements AutoCloseable {
               config.clock());
       networks.update(NetworkUpdate.newBuilder().setComplete(true).build(), () -> {});
       surveyHost();
-      engine.load();
+      engine.load(false);
       runtimes.adoptWithoutTasks();
       networks.start();
       engine.serveAlone();

@@ -318,7 +318,7 @@ public final class WorkerNode implements AutoCloseable {
     try {
       networks.serveNames();
       surveyHost();
-      engine.load();
+      engine.load(FileJournal.savedManagers(config.directory().resolve(JOURNAL)).getTaskFirewall());
       ingress.restoreRoutes();
       var made =
           new Agent(

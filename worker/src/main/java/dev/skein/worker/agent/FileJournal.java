@@ -98,7 +98,7 @@ public final class FileJournal implements AgentJournal {
   /// because the tasks keep running.
   public static void forgetManagers(Path directory) throws IOException {
     var file = directory.resolve(MANAGERS);
-    if (enablesTaskFirewall(file)) {
+    if (savedManagers(directory).getTaskFirewall()) {
       var kept = ManagerList.newBuilder().setTaskFirewall(true).build();
       ChecksummedFile.write(file, kept.toByteArray(), true);
     } else if (Files.isDirectory(directory) && Files.deleteIfExists(file)) {
@@ -106,11 +106,12 @@ public final class FileJournal implements AgentJournal {
     }
   }
 
-  private static boolean enablesTaskFirewall(Path managers) {
+  /// Reads the leader's last list from a journal that is not open. Empty if there is none.
+  public static ManagerList savedManagers(Path directory) {
     try {
-      return ManagerList.parseFrom(ChecksummedFile.read(managers)).getTaskFirewall();
+      return ManagerList.parseFrom(ChecksummedFile.read(directory.resolve(MANAGERS)));
     } catch (IOException missingOrDamaged) {
-      return false;
+      return ManagerList.getDefaultInstance();
     }
   }
 

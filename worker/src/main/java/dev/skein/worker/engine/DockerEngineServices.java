@@ -56,8 +56,10 @@ public final class DockerEngineServices {
   }
 
   /// Reads the one-off containers of an earlier daemon.
-  public void load() throws IOException {
-    containers.load();
+  ///
+  /// @param wasBlocked whether an admin had enabled the task firewall for that daemon
+  public void load(boolean wasBlocked) throws IOException {
+    containers.load(wasBlocked);
     new VolumeFileAccess(containers.runtime().volumes()).sweep();
   }
 

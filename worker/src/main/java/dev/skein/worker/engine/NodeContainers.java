@@ -78,8 +78,8 @@ final class NodeContainers implements ContainerAccess.Listener {
 
   /// Reads the one-off containers. Call it before the agent is made, which frees unclaimed
   /// networks.
-  void load() throws IOException {
-    oneOffs.load();
+  void load(boolean wasBlocked) throws IOException {
+    oneOffs.load(wasBlocked);
   }
 
   /// Takes over the containers that the runtime has adopted. Requests wait until then.

@@ -8,6 +8,7 @@ import dev.skein.common.time.Times;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.ProcFs;
+import dev.skein.model.network.ContainerExceptions;
 import dev.skein.model.network.Networks;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.ContainerInfo;
@@ -76,14 +77,29 @@ final class OneOffContainers {
   }
 
   /// Reads the files of an earlier daemon, and claims the networks of what ran then.
-  void load() throws IOException {
+  ///
+  /// @param wasBlocked see [ContainerExceptions#upgrade]
+  void load(boolean wasBlocked) throws IOException {
     networks.bridges().load();
-    for (var container :
+    for (var stored :
         ChecksummedFile.readAll(directory, ContainerAccess::isOneOff, ContainerInfo::parseFrom)) {
+      var container = ContainerExceptions.upgrade(stored, wasBlocked);
       locks.put(container.getId(), new ReentrantLock());
       records.put(container.getId(), container);
+      if (!container.equals(stored)) {
+        saveUpgraded(container);
+      }
     }
     records.values().stream().filter(OneOffContainers::holdsNetworks).forEach(networks::adopt);
+  }
+
+  /// The cluster's setting can change before the next start. A full disk must not stop the daemon.
+  private void saveUpgraded(ContainerInfo container) {
+    try {
+      save(container);
+    } catch (IOException e) {
+      LOG.warn("cannot store the exceptions of {}: {}", container.getId(), e.getMessage());
+    }
   }
 
   static boolean holdsNetworks(ContainerInfo record) {
@@ -166,9 +182,11 @@ final class OneOffContainers {
         "the container's options exceed " + CONFIG_BYTES_MAX + " bytes");
     var config = request.getConfig();
     require(!config.getImage().isEmpty(), "a container needs an image");
+    ContainerExceptions.check(request);
     var info =
         request.toBuilder()
             .setCreated(Times.timestamp(now))
+            .setPredatesFirewallDefaults(false)
             .setHostConfig(config.getHostConfig())
             .setConfig(config.toBuilder().clearHostConfig().clearNetworkingConfig())
             .setNetworkSettings(ContainerEndpoints.wanted(config, networks.bridges()));

@@ -1,0 +1,49 @@
+package dev.skein.model.network;
+
+import dev.skein.proto.v1.ContainerInfo;
+import java.util.List;
+import java.util.stream.Stream;
+
+/// The [FirewallExceptions] of a standalone container, which has them in a label. Pure.
+public final class ContainerExceptions {
+  /// Its value lists the exceptions, separated by commas. An image's label has no effect.
+  public static final String LABEL = "skein.task-firewall-allow";
+
+  private ContainerExceptions() {}
+
+  /// Returns the container's exceptions.
+  public static List<String> of(ContainerInfo container) {
+    var value = container.getConfig().getLabelsOrDefault(LABEL, "");
+    return Stream.of(value.split(",")).map(String::strip).filter(one -> !one.isEmpty()).toList();
+  }
+
+  /// Validates the label of a new container.
+  ///
+  /// @throws IllegalArgumentException if one of its values names no exception
+  public static void check(ContainerInfo container) {
+    try {
+      of(container).forEach(FirewallExceptions::checked);
+    } catch (IllegalArgumentException e) {
+      throw new IllegalArgumentException("invalid label " + LABEL + ": " + e.getMessage(), e);
+    }
+  }
+
+  /// Marks a record of release 0.9.0 or earlier, and labels it with the access that the container
+  /// had. Returns any other record unchanged.
+  ///
+  /// @param wasBlocked whether the node ran with the task firewall on under that release
+  public static ContainerInfo upgrade(ContainerInfo record, boolean wasBlocked) {
+    if (record.hasPredatesFirewallDefaults()) {
+      return record;
+    }
+    var upgraded = record.toBuilder().setPredatesFirewallDefaults(true);
+    if (wasBlocked) {
+      upgraded.getConfigBuilder().removeLabels(LABEL);
+    } else {
+      upgraded
+          .getConfigBuilder()
+          .putLabels(LABEL, FirewallExceptions.METADATA + "," + FirewallExceptions.PORTS);
+    }
+    return upgraded.build();
+  }
+}

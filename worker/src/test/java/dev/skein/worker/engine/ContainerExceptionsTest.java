@@ -1,0 +1,47 @@
+package dev.skein.worker.engine;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+
+import dev.skein.model.network.ContainerExceptions;
+import dev.skein.proto.v1.ContainerInfo;
+import org.junit.jupiter.api.Test;
+
+final class ContainerExceptionsTest {
+  @Test
+  void theLabelListsExceptionsAndAMisspelledOneIsRefused() {
+    assertThat(ContainerExceptions.of(ContainerInfo.getDefaultInstance())).isEmpty();
+    assertThat(ContainerExceptions.of(labelled("metadata, ports")))
+        .containsExactly("metadata", "ports");
+    ContainerExceptions.check(labelled(""));
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> ContainerExceptions.check(labelled("ports,metdata")))
+        .withMessageContainingAll(ContainerExceptions.LABEL, "\"metdata\"", "metadata");
+  }
+
+  @Test
+  void aContainerOfAnEarlierReleaseKeepsExactlyTheAccessThatItHad() {
+    var open = ContainerExceptions.upgrade(ContainerInfo.getDefaultInstance(), false);
+    var blocked = ContainerExceptions.upgrade(labelled("metadata"), true);
+
+    assertThat(ContainerExceptions.of(open)).containsExactly("metadata", "ports");
+    assertThat(ContainerExceptions.of(blocked)).isEmpty();
+    assertThat(open.getPredatesFirewallDefaults()).isTrue();
+    assertThat(blocked.getPredatesFirewallDefaults()).isTrue();
+    assertThat(ContainerExceptions.upgrade(open, true)).isEqualTo(open);
+    assertThat(ContainerExceptions.upgrade(blocked, false)).isEqualTo(blocked);
+  }
+
+  @Test
+  void aNewContainerGainsNothing() {
+    var record = ContainerInfo.newBuilder().setPredatesFirewallDefaults(false).build();
+
+    assertThat(ContainerExceptions.upgrade(record, false)).isEqualTo(record);
+  }
+
+  private static ContainerInfo labelled(String value) {
+    var container = ContainerInfo.newBuilder();
+    container.getConfigBuilder().putLabels(ContainerExceptions.LABEL, value);
+    return container.build();
+  }
+}

@@ -15,7 +15,6 @@ import dev.skein.manager.plan.cluster.FeatureLevelPlanner;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.Losses;
-import dev.skein.manager.route.admission.SharedHostWarnings;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.ServiceAdmission;
 import dev.skein.manager.service.protection.PendingSteps;
@@ -114,10 +113,7 @@ public final class Admission {
       var admitted = new DeployerAdmission(principal, state).admit(this, mutation);
       return OwnerRecords.added(state, principal, admitted);
     }
-    var admitted = admit(state, mutation);
-    var warnings = new ArrayList<>(admitted.warnings());
-    warnings.addAll(SharedHostWarnings.ofChanges(state, admitted.changes()));
-    return OwnerRecords.added(state, principal, admitted.with(warnings));
+    return OwnerRecords.added(state, principal, admit(state, mutation));
   }
 
   /// Validates a mutation against a state and reviews its changes, whoever asks.

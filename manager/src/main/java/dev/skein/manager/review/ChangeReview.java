@@ -34,6 +34,8 @@ public final class ChangeReview {
     var changed = ChangedService.between(before, after);
     var losses = new ArrayList<>(RouteLosses.of(before, after, changed));
     changed.forEach(service -> losses.addAll(ServiceLosses.of(after, service)));
+    losses.addAll(CookieLosses.of(before, after, changed));
+    changed.forEach(service -> losses.addAll(VolumeOwnerLosses.of(before, service)));
     PruneLosses.of(before, after, pruned)
         .forEach(loss -> losses.add(ConsentLabels.require(loss, changed)));
     losses.addAll(SuccessorLosses.of(after, changed, dependencies));

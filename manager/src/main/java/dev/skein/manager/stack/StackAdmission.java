@@ -10,7 +10,6 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.SharedVolumeAffinity;
 import dev.skein.manager.review.ChangeReview;
-import dev.skein.manager.route.admission.SharedHostWarnings;
 import dev.skein.manager.route.traefik.TraefikHints;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
@@ -444,10 +443,6 @@ public final class StackAdmission {
     problems.throwAny();
     if (DeployerRights.limits(principal)) {
       new DeployerRights(principal, state, trial.state()).check(trial.changes(), logins::contains);
-    } else {
-      var name = stack.getSpec().getName();
-      dryRun.answer().addAllWarnings(SharedHostWarnings.ofStack(trial.state(), name));
-      dryRun.answer().addAllWarnings(SharedNameWarnings.ofStack(trial.state(), name));
     }
     DeploymentReview.tell(dryRun.answer(), DeploymentReview.of(state, trial, stack));
     return dryRun;

@@ -65,21 +65,20 @@ class PrivateNamesTest extends DeployerWorld {
   }
 
   @Test
-  void anAdminIsWarnedIfALookupWithinAStackMayReachAnotherStack() throws Rejection {
-    spec(WEB).addAliases("db");
+  void nodesLearnTheStackOfEachServiceAndTask() throws Rejection {
     deployed();
     isAdmin = true;
-    create(joined("blog_db", "shop_default").addAliases("DB"));
-    // Many stacks have a `web` on a proxy's network, and nothing that looks it up there.
-    assertThat(dryRun().answer().toString()).doesNotContain("may reach");
+    create(joined("blog_db", "shop_default"));
+    world.work();
 
-    create(joined("blog_web", "shop_default"));
-    entry("shop_job").setSpec(joined("shop_job", "shop_default"));
-    assertThat(String.join("\n", dryRun().answer().getWarningsList()))
-        .contains("blog_web may reach shop_web as \"db\"", "shop_job may reach blog_db as \"db\"");
-    assertThat(dryRun().answer().getLossesList()).isEmpty();
-    isAdmin = false;
-    assertThat(dryRun().answer().toString()).doesNotContain("blog");
+    var network = Objects.requireNonNull(world.state().byName(Kinds.NETWORK, "shop_default"));
+    var members = NetworkMembers.detail(world.state(), network.getId(), _ -> true);
+    assertThat(members.getServicesList())
+        .map(each -> each.getOwnStack())
+        .containsExactlyInAnyOrder("shop", "blog");
+    assertThat(members.getEndpointsList())
+        .map(each -> each.getOwnStack())
+        .containsExactlyInAnyOrder("shop", "blog");
   }
 
   @Test

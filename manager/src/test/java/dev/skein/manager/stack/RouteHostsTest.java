@@ -2,12 +2,15 @@ package dev.skein.manager.stack;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.Loss;
+import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Share;
@@ -25,9 +28,11 @@ import java.util.stream.Stream;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.Test;
 
-/// A deployer's restriction to certain hosts, and the warnings about hosts that stacks share.
+/// A deployer's restriction to certain hosts, and the hosts that receive other stacks' cookies.
 class RouteHostsTest extends DeployerWorld {
   private static final String WEB = "shop_web";
+  private static final String LOGIN = ",forward-auth=auth.corp.test/check";
+  private static final String WIKI = "wiki.corp.test:80" + LOGIN;
 
   private UserSpec alice() {
     return Objects.requireNonNull(world.state().byName(Kinds.USER, "alice")).getSpec();
@@ -138,48 +143,132 @@ class RouteHostsTest extends DeployerWorld {
         .hasMessageContaining("has routes outside your stacks");
   }
 
-  @Test
-  void onlyAnAdminIsWarnedOfASharedHostAndItIsNoLoss() throws Rejection {
-    entry(WEB).setSpec(routed(WEB, "site.test/marker:80"));
-    deploy();
-    world.passWorking(Duration.ofSeconds(1));
+  private void protectWiki() throws Rejection {
     isAdmin = true;
-    var created = create(routed("blog_web", "site.test:80"));
-    assertThat(created.warnings())
-        .anyMatch(it -> it.contains("site.test is shared with stack shop (site.test/marker)"));
-    assertThat(created.losses()).isEmpty();
-    assertThat(scale("blog_web", 2).warnings()).noneMatch(it -> it.contains("is shared"));
-    assertThat(
-            update("blog_web", spec -> spec.getRoutesBuilder(0).addAllow("10.0.0.0/8")).warnings())
-        .anyMatch(it -> it.contains("is shared"));
-    assertThat(dryRun().answer().getWarningsList())
-        .anyMatch(it -> it.contains("shared with stack blog"));
-    assertThat(dryRun().answer().getLossesList()).isEmpty();
-
+    create(routed("auth_web", "auth.corp.test:80"));
+    create(routed("wiki_web", WIKI));
     isAdmin = false;
-    assertThat(dryRun().answer().toString()).doesNotContain("blog");
-    assertThat(update(WEB, spec -> spec.getRoutesBuilder(0).setCompress(true)).warnings())
-        .noneMatch(it -> it.contains("blog"));
+  }
+
+  private static void needsGrant(String host, ThrowingCallable request) {
+    assertThatThrownBy(request)
+        .hasMessageContaining("login cookies")
+        .hasMessageContaining("skein user update alice --share-add host:" + host);
+  }
+
+  private static List<String> needingConsent(List<Loss> losses) {
+    return losses.stream()
+        .filter(loss -> loss.getNeedsConsent())
+        .filter(loss -> loss.getType() == LossType.LOSS_TYPE_DEPLOYER_ACCESS)
+        .map(Loss::getText)
+        .toList();
   }
 
   @Test
-  void anAdminIsWarnedOfADeployersHostUnderTheDomainOfALogin() throws Rejection {
-    create(routed(WEB, "shop.corp.test:80", "shop.mycorp.test:80"));
+  void aHostInTheDomainOfAnotherStacksLoginNeedsAGrant() throws Rejection {
+    protectWiki();
+    for (var host : List.of("x.corp.test", "a.b.corp.test", "corp.test")) {
+      needsGrant(host, () -> create(routed(WEB, host + ":80")));
+      needsGrant(host, () -> create(routed(WEB, host + ",redirect=shop.test,tls=off")));
+      needsGrant(host, () -> create(named(WEB).putLabels("skein.route", host + ":80")));
+    }
+    assertThatThrownBy(() -> create(routed(WEB, "*.x.corp.test:80")))
+        .hasMessageContaining("--share-add host:*.x.corp.test");
+    entry(WEB).setSpec(routed(WEB, "x.corp.test:80"));
+    needsGrant("x.corp.test", this::deploy);
+    assertThat(create(routed("shop_free", "mycorp.test:80")).losses()).isEmpty();
+
+    grant("x.corp.test");
+    assertThat(deployed().getLossesList()).isEmpty();
+    grant("*.x.corp.test");
+    assertThat(create(routed("shop_all", "*.x.corp.test:80")).losses()).isEmpty();
+    restrict("*.corp.test");
+    assertThat(create(routed("shop_listed", "y.corp.test:80")).losses()).isEmpty();
+  }
+
+  @Test
+  void usingAnotherStacksLoginNeedsAGrantButUsingOnesOwnDoesNot() throws Rejection {
     isAdmin = true;
     create(routed("auth_web", "auth.corp.test:80"));
-    var sameHost =
-        routed(
-            "docs_web",
-            "docs.corp.test:80,forward-auth=docs.corp.test/auth",
-            "docs.corp.test/auth:81");
-    assertThat(create(sameHost).warnings()).noneMatch(it -> it.contains("cookie"));
-    var created = create(routed("wiki_web", "wiki.corp.test:80,forward-auth=auth.corp.test/check"));
-    assertThat(created.warnings())
-        .anyMatch(it ->
-            it.contains(
-                "domain corp.test also reaches the deployers of shop.corp.test (stack shop):"));
-    assertThat(created.losses()).isEmpty();
-    assertThat(create(routed("shop_api", "api.corp.test:80")).warnings())
-        .anyMatch(it -> it.contains("deployers of api.corp.test (stack shop):"));
+    create(
+        routed("docs_web", "d.corp.test:80,forward-auth=d.corp.test/auth", "d.corp.test/auth:81"));
+    isAdmin = false;
+    create(routed(WEB, "x.corp.test:80"));
+    needsGrant("x.corp.test", () -> create(routed("shop_in", "x.corp.test/in:80" + LOGIN)));
+
+    create(routed("shop_id", "id.shop.test:80", "a.shop.test:81,forward-auth=id.shop.test"));
+    assertThat(create(routed("shop_more", "b.shop.test:80")).losses()).isEmpty();
+  }
+
+  @Test
+  void aHostFromBeforeTheLoginKeepsDeployingEvenIfItsRouteIsGoneForAMoment() throws Rejection {
+    entry(WEB).setSpec(routed(WEB, "x.corp.test:80"));
+    deployed();
+    protectWiki();
+
+    container(WEB).addEnv("VERSION=2");
+    spec(WEB).addRoutes(RouteText.parse("x.corp.test/api:81"));
+    assertThat(deployed().getLossesList()).isEmpty();
+    spec(WEB).getModeBuilder().getGlobalBuilder();
+    assertThat(needingConsent(deployed().getLossesList())).isEmpty();
+    spec(WEB).clearRoutes();
+    entry("shop_next").setSpec(routed("shop_next", "x.corp.test:80"));
+    deployed();
+    assertThat(service("shop_next").getSpec().getRoutesCount()).isEqualTo(1);
+    needsGrant("y.corp.test", () -> create(routed("shop_more", "y.corp.test:80")));
+  }
+
+  @Test
+  void aLoginAboveADeployersHostNeedsConsentOnce() throws Rejection {
+    create(routed(WEB, "shop.corp.test:80"));
+    isAdmin = true;
+    assertThat(create(routed("auth_web", "auth.corp.test:80")).losses()).isEmpty();
+
+    assertThat(needingConsent(create(routed("wiki_web", WIKI)).losses()))
+        .singleElement(STRING)
+        .contains("cookies of auth.corp.test", "domain corp.test")
+        .doesNotContain("shop");
+    assertThat(create(routed("docs_web", "docs.corp.test:80" + LOGIN)).losses()).isEmpty();
+    assertThat(needingConsent(create(routed("shop_api", "api.corp.test:80")).losses()))
+        .singleElement(STRING)
+        .contains("deployers of api.corp.test");
+    var labelled =
+        routed("shop_all", "*.all.corp.test:80")
+            .putLabels("skein.accept-losses", "deployer-access");
+    assertThat(create(labelled).losses()).singleElement().matches(it -> !it.getNeedsConsent());
+    grant("new.corp.test");
+    assertThat(create(routed("shop_new", "new.corp.test:80")).losses()).isEmpty();
+  }
+
+  @Test
+  void aDeployerGetsAStackInTheDomainOfALoginOnlyWithTheGrant() throws Rejection {
+    protectWiki();
+    isAdmin = true;
+    assertThat(create(routed("blog_web", "blog.corp.test:80")).losses()).isEmpty();
+
+    assertThatThrownBy(() -> save(alice().toBuilder().addStacks("blog")))
+        .hasMessageContaining("--share-add host:blog.corp.test");
+    grant("blog.corp.test");
+    save(alice().toBuilder().addStacks("blog"));
+    save(alice().toBuilder().clearShares());
+    assertThat(alice().getStacksList()).contains("blog");
+  }
+
+  @Test
+  void sharingAHostWithADeployersStackNeedsConsentOrAGrant() throws Rejection {
+    entry(WEB).setSpec(routed(WEB, "site.test/marker:80", "granted.test/marker:80"));
+    deployed();
+    grant("granted.test");
+    isAdmin = true;
+
+    assertThat(needingConsent(create(routed("blog_web", "site.test:80")).losses()))
+        .singleElement(STRING)
+        .contains("share the host site.test");
+    assertThat(create(routed("blog_api", "site.test/api:80", "granted.test:80")).losses())
+        .isEmpty();
+    assertThat(dryRun().answer().getLossesList()).isEmpty();
+    create(routed("one_web", "admins.test:80"));
+    assertThat(create(routed("two_web", "admins.test/two:80")).warnings())
+        .noneMatch(it -> it.contains("cookies"));
   }
 }

@@ -152,7 +152,7 @@ class VolumeOwnersTest extends OwnersWorld {
   }
 
   @Test
-  void aNewStackAdoptsNoVolumeAndItsAdminIsWarned() throws Exception {
+  void aNewStackAdoptsNoVolumeAndItsAdminMustConsent() throws Exception {
     mount(SHOP, DATA);
     list("a", DATA);
     removeStack("shop");
@@ -163,9 +163,11 @@ class VolumeOwnersTest extends OwnersWorld {
     mount.getVolumeOptionsBuilder().putLabels(Stacks.LABEL, "shop_x");
     file.setName("shop_x").getContentBuilder().addServicesBuilder().setSpec(spec);
     var answer = deploy();
-    assertThat(answer.getWarningsList()).anyMatch(it -> it.contains("belongs to stack shop,"));
-    assertThat(answer.getLossesList()).as("--strict accepts it").isEmpty();
+    assertThat(answer.getLossesList())
+        .singleElement()
+        .matches(it -> it.getNeedsConsent() && it.getText().contains("belongs to stack shop,"));
     world.work();
+    assertThat(deploy().getLossesList()).as("the next deployment").isEmpty();
     copy(SHOP, DATA);
 
     commit(admission().remove(world.state(), "shop_x", true));

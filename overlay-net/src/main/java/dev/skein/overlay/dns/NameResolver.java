@@ -42,25 +42,33 @@ final class NameResolver {
   private final Name owner;
   private final int type;
   private final String suffix;
-  private final boolean containers;
+  private final Members members;
 
-  private NameResolver(Overlay overlay, String asker, Record question, boolean containers) {
+  /// The members of networks that a lookup considers, in this order.
+  private enum Members {
+    /// Stacks that share a network often use the same names, such as `db`.
+    OWN_STACK,
+    SERVICES,
+    /// One-off containers come last, because any node can give them any name.
+    CONTAINERS
+  }
+
+  private NameResolver(Overlay overlay, String asker, Record question, Members members) {
     this.asker = asker;
-    this.containers = containers;
+    this.members = members;
     this.overlay = overlay;
     owner = question.getName();
     type = question.getType();
     suffix = "." + overlay.network().getSpec().getName().toLowerCase(Locale.ROOT);
   }
 
-  /// The answer of the first network that has the name. One-off containers come after the services
-  /// and tasks of all networks, because any node can give them any name.
+  /// The answer of the first network that has the name, among the first [Members] that have it.
   ///
   /// @param asker the id of the task that asks
   static Optional<List<Record>> answer(List<Overlay> networks, String asker, Record question) {
-    return Stream.of(false, true)
-        .flatMap(containers ->
-            networks.stream().map(each -> new NameResolver(each, asker, question, containers)))
+    return Stream.of(Members.values())
+        .flatMap(members ->
+            networks.stream().map(each -> new NameResolver(each, asker, question, members)))
         .flatMap(names -> names.lookUp().stream())
         .findFirst()
         .map(records -> records.stream().distinct().toList());
@@ -74,7 +82,8 @@ final class NameResolver {
     }
     var first = networks.getFirst();
     var own = first.endpoints().stream().filter(each -> each.getId().equals(asker)).toList();
-    return Optional.of(new NameResolver(first, asker, question, false).records(addresses(own)));
+    return Optional.of(
+        new NameResolver(first, asker, question, Members.SERVICES).records(addresses(own)));
   }
 
   private Optional<List<Record>> lookUp() {
@@ -96,6 +105,7 @@ final class NameResolver {
     var serviceName = tasks ? host.substring(TASKS.length()) : host;
     var services =
         overlay.servicesNamed(serviceName).stream()
+            .filter(each -> counts(each.getOwnStack()))
             .filter(each -> isVisible(serviceName, each.getPrivateNamesList(), each.getStack()))
             .toList();
     if (services.isEmpty()) {
@@ -133,7 +143,13 @@ final class NameResolver {
   }
 
   private boolean counts(NetworkEndpoint endpoint) {
-    return endpoint.getServiceId().isEmpty() == containers;
+    return endpoint.getServiceId().isEmpty() == (members == Members.CONTAINERS)
+        && counts(endpoint.getOwnStack());
+  }
+
+  private boolean counts(String stack) {
+    return members != Members.OWN_STACK
+        || (!stack.isEmpty() && stack.equals(overlay.ownStackOf(asker)));
   }
 
   private static boolean matches(PortConfig port, String name, String protocol) {

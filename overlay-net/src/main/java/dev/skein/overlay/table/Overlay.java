@@ -149,6 +149,11 @@ public final class Overlay {
     return endpoints.getOrDefault(taskId, NetworkEndpoint.getDefaultInstance()).getStack();
   }
 
+  /// The stack that a task belongs to; empty if it has none, or is not in this network.
+  public String ownStackOf(String taskId) {
+    return endpoints.getOrDefault(taskId, NetworkEndpoint.getDefaultInstance()).getOwnStack();
+  }
+
   /// The endpoint of a task, if that is one of this service's.
   public Optional<NetworkEndpoint> endpoint(NetworkService service, String taskId) {
     return Optional.ofNullable(endpoints.get(taskId))

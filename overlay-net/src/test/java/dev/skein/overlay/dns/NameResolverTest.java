@@ -44,7 +44,12 @@ class NameResolverTest {
 
   private static Optional<List<String>> ask(String asker, String name, int type)
       throws IOException {
-    var table = NetworkTable.EMPTY.with(TextFormat.parse(NETWORKS, NetworkUpdate.class));
+    return ask(NETWORKS, asker, name, type);
+  }
+
+  private static Optional<List<String>> ask(String update, String asker, String name, int type)
+      throws IOException {
+    var table = NetworkTable.EMPTY.with(TextFormat.parse(update, NetworkUpdate.class));
     var networks =
         Stream.of("a", "b").map(id -> Objects.requireNonNull(table.networks().get(id))).toList();
     var question = Record.newRecord(Name.fromString(name, Name.root), type, DClass.IN);
@@ -71,5 +76,38 @@ class NameResolverTest {
     for (var name : List.of("shop_web", "my_db", "admin.test")) {
       assertThat(ask("blog", name, Type.A)).contains(List.of("10.0.0.2"));
     }
+  }
+
+  @Test
+  void aTasksOwnStackWinsANameThatSeveralStacksUse() throws IOException {
+    // One deployer has all these stacks, so they have the same scope for private names.
+    var update =
+        """
+        complete: true
+        networks {
+          network_id: 'a' network { id: 'a' spec { name: 'shared' } }
+          services {
+            service_id: 'p' stack: 'prod' own_stack: 'prod' virtual_ips: '10.0.0.2'
+            names: ['prod_db', 'db', 'cache']
+          }
+          services {
+            service_id: 's' stack: 'prod' own_stack: 'staging' virtual_ips: '10.0.0.3'
+            names: ['staging_db', 'db']
+          }
+          endpoints { id: 'prod' service_id: 'pw' stack: 'prod' own_stack: 'prod' }
+          endpoints { id: 'staging' service_id: 'sw' stack: 'prod' own_stack: 'staging' }
+          endpoints { id: 'plain' service_id: 'plain' }
+        }
+        networks {
+          network_id: 'b' network { id: 'b' spec { name: 'staging_default' } }
+          services { service_id: 'c' own_stack: 'staging' virtual_ips: '10.0.1.2' names: 'cache' }
+          endpoints { id: 'staging' service_id: 'sw' own_stack: 'staging' }
+        }
+        """;
+    assertThat(ask(update, "staging", "db", Type.A)).contains(List.of("10.0.0.3"));
+    assertThat(ask(update, "prod", "db", Type.A)).contains(List.of("10.0.0.2"));
+    assertThat(ask(update, "staging", "cache", Type.A)).contains(List.of("10.0.1.2"));
+    assertThat(ask(update, "staging", "prod_db", Type.A)).contains(List.of("10.0.0.2"));
+    assertThat(ask(update, "plain", "db", Type.A).orElseThrow()).hasSize(2);
   }
 }

@@ -62,6 +62,9 @@ abstract class AccessMatrixStory extends ContainerLabStory {
       config             | OWNER  | CREATE --config news_conf IMAGE                     |
       network            | OWNER  | CREATE --network news_net IMAGE                     |
       route's host       | OWNER  | CREATE --route news.test/ACTOR:80,tls=off IMAGE     |
+      login's domain     | OWNER  | CREATE --route ACTOR.corp.test:80,tls=off IMAGE     |
+      login's redirect   | OWNER  | CREATE --route to.ACTOR.corp.test,redirect=news.test,tls=off IMAGE |
+      login's wildcard   | ADMIN  | CREATE --route *.ACTOR.corp.test:80,tls=off IMAGE   |
       image by tag       | OWNER  | CREATE news-web:1                                   |
       image by digest    | OWNER  | CREATE IMAGE@DIGEST                                 |
       image's tag        | OWNER  | image load -q -i FILES/news-web-2.tar               |
@@ -111,6 +114,8 @@ abstract class AccessMatrixStory extends ContainerLabStory {
         create("news", "web")
             + "--mount src=news_data,dst=/data --secret news_key --env KEY=marker-env"
             + " --network name=news_net,alias=bank.test,alias=front --route news.test:80,tls=off"
+            + " --route login.corp.test:81,tls=off"
+            + " --route wiki.corp.test:82,tls=off,forward-auth=login.corp.test/check"
             + " news-web:1 "
             + WRITER);
     skein("image load -q -i " + archive("news-x-web:1"));
@@ -266,7 +271,21 @@ abstract class AccessMatrixStory extends ContainerLabStory {
     var elsewhere = create("mart", "free") + route.formatted("free.test");
     assertThat(CLIENTS.get(Actor.OTHER_DEPLOYER).fails(words(elsewhere))).contains("free.test");
     var shared = create("news", "shared") + route.formatted("www.mart.test/news");
-    assertThat(manager.run(words(shared)).ok().err())
-        .containsPattern("www.mart.test.*stack|stack.*www.mart.test");
+    assertThat(manager.fails(words(shared))).contains("www.mart.test", "deployer-access");
+    skein(shared.replace(" --route ", " --accept-losses deployer-access --route "));
+  }
+
+  @Test
+  @Order(7)
+  void aLoginAboveADeployersHostNeedsConsentOrAGrant() {
+    var own = create("news", "blog") + "--replicas 0 --route blog.firm.test:80,tls=off news-web:1";
+    as(Actor.OWNER, own);
+    var login =
+        "service create -d --name firm --replicas 0"
+            + " --route wiki.firm.test:80,tls=off,forward-auth=id.firm.test/check news-web:1";
+    assertThat(manager.fails(words(login))).contains("firm.test", "deployer-access");
+    skein("user update --share-add host:blog.firm.test " + Actor.OWNER);
+    skein(login);
+    skein("service rm firm");
   }
 }

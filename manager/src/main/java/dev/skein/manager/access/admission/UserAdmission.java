@@ -3,12 +3,15 @@ package dev.skein.manager.access.admission;
 import static dev.skein.manager.rpc.Rejection.invalid;
 
 import dev.skein.common.text.LetterCase;
+import dev.skein.common.text.UserText;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.query.ObjectLookup;
+import dev.skein.manager.route.admission.CookieScopes;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.StackDeployers;
 import dev.skein.model.access.Principals;
 import dev.skein.model.route.RouteCheck;
 import dev.skein.model.route.Routes;
@@ -31,6 +34,7 @@ public final class UserAdmission implements KindRules<User> {
   private static final int STACKS_MAX = 100;
   private static final int SHARES_MAX = 100;
   private static final int ROUTE_HOSTS_MAX = 100;
+  private static final int HOSTS_NAMED = 5;
 
   /// Names have no `=`, spaces or commas, so that none looks like `uid=0` in the audit log.
   private static final Pattern NAME = Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.@-]{0,63}");
@@ -58,6 +62,7 @@ public final class UserAdmission implements KindRules<User> {
       throw invalid("the user name '%s' is reserved for the audit log: choose another", name);
     }
     var user = User.newBuilder().setId(id).setSpec(checked(asked.getSpec(), List.of()));
+    checkCookies(state, UserSpec.getDefaultInstance(), user.getSpec());
     return AdmissionResult.of(id, ChangeSets.create(kind(), user.build()));
   }
 
@@ -75,6 +80,7 @@ public final class UserAdmission implements KindRules<User> {
     var sso = (asked.getSpec().hasSso() ? asked : user).getSpec().getSso();
     var spec = asked.getSpec().toBuilder().setName(name).setSso(sso).build();
     var updated = user.toBuilder().setSpec(checked(spec, user.getSpec().getRouteHostsList()));
+    checkCookies(state, user.getSpec(), updated.getSpec());
     return AdmissionResult.of(user.getId(), ChangeSets.update(kind(), updated.build()));
   }
 
@@ -85,6 +91,29 @@ public final class UserAdmission implements KindRules<User> {
         new ArrayList<>(List.of(ChangeSets.remove(kind(), user.getId(), user.getVersion())));
     changes.addAll(TokenAdmission.removal(state, token -> token.getUserId().equals(user.getId())));
     return new AdmissionResult(user.getId(), changes, List.of());
+  }
+
+  /// A deployer who gets a stack needs the grants for its hosts that receive other stacks' login
+  /// cookies. Taking stacks or grants away is never refused.
+  private static void checkCookies(ClusterState state, UserSpec was, UserSpec is) throws Rejection {
+    var scopes = new CookieScopes(state);
+    var hosts =
+        scopes.loginLeaks(stack -> StackDeployers.deploys(is, stack)).stream()
+            .filter(leak -> !leak.isGranted(is.getSharesList(), is.getRouteHostsList()))
+            .map(CookieScopes.LoginLeak::host)
+            .filter(host ->
+                scopes.stacks(host).stream().noneMatch(stack -> StackDeployers.deploys(was, stack)))
+            .distinct()
+            .toList();
+    if (!hosts.isEmpty()) {
+      throw Rejection.precondition(
+          "user %s would receive the login cookies of other stacks on %s: move those routes to"
+              + " another domain, or allow it with \"%s host:%s\"",
+          is.getName(),
+          UserText.some(hosts, HOSTS_NAMED),
+          was.getName().isEmpty() ? "--share" : "--share-add",
+          hosts.getFirst());
+    }
   }
 
   /// Validates the spec and returns it without duplicate stacks and shares.

@@ -4,6 +4,7 @@ import static dev.skein.proto.v1.ShareKind.SHARE_KIND_HOST;
 import static dev.skein.proto.v1.ShareKind.SHARE_KIND_IMAGE;
 
 import dev.skein.common.text.UserText;
+import dev.skein.manager.route.admission.CookieScopes;
 import dev.skein.manager.route.state.ApiPortSettings;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
@@ -14,6 +15,7 @@ import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
+import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import dev.skein.state.Tenant;
 import java.util.ArrayList;
@@ -34,6 +36,7 @@ final class CrossStackConflicts {
   private final Tenant tenant;
   private final List<Service> own = new ArrayList<>();
   private final List<Service> foreign = new ArrayList<>();
+  private @Nullable Set<CookieScopes.LoginLeak> leaks;
 
   CrossStackConflicts(Tenant tenant) {
     this.tenant = tenant;
@@ -89,11 +92,39 @@ final class CrossStackConflicts {
             .flatMap(stack -> stack.getHeldRoutesList().stream()));
   }
 
+  /// The principal of a running deployment has the rights from when it began.
+  private List<String> routeHosts() {
+    var principal = tenant.principal();
+    var user = tenant.state().byName(Kinds.USER, principal.getUser());
+    return user == null ? principal.getRouteHostsList() : user.getSpec().getRouteHostsList();
+  }
+
+  /// Refuses new routes that make a host of the deployer receive other stacks' login cookies.
+  ///
+  /// @param changed the state with the changes
+  void checkCookies(Service before, Service after, ClusterState changed, DeployerDenials denials)
+      throws Rejection {
+    if (before.getSpec().getRoutesList().containsAll(after.getSpec().getRoutesList())) {
+      return;
+    }
+    if (leaks == null) {
+      leaks = new CookieScopes(changed).loginLeaks(tenant::hasStack);
+      leaks.removeAll(new CookieScopes(tenant.state()).loginLeaks(tenant::hasStack));
+    }
+    for (var leak : leaks) {
+      if (!leak.isGranted(tenant.principal().getSharesList(), routeHosts())) {
+        throw denials.unshared(
+            SHARE_KIND_HOST,
+            leak.host(),
+            "would receive the login cookies that another stack has for the domain "
+                + leak.login().domain());
+      }
+    }
+  }
+
   private void checkRestriction(String host, DeployerDenials denials) throws Rejection {
     var principal = tenant.principal();
-    // The principal of a running deployment has the rights from when it began.
-    var user = tenant.state().byName(Kinds.USER, principal.getUser());
-    var allowed = user == null ? principal.getRouteHostsList() : user.getSpec().getRouteHostsList();
+    var allowed = routeHosts();
     if (!allowed.isEmpty()
         && Stream.concat(allowed.stream(), tenant.shares(SHARE_KIND_HOST))
             .noneMatch(each -> Routes.covers(each, host))) {

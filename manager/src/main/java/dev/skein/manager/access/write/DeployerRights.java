@@ -110,6 +110,7 @@ public final class DeployerRights {
           checkSpec(service.getSpec());
         }
         conflicts.check((Service) was, service, isGiven, denials);
+        conflicts.checkCookies((Service) was, service, after, denials);
       }
       case Network network when old == null -> denials.requireAllowed(network.getSpec());
       case Config file -> {

@@ -70,6 +70,7 @@ public final class NetworkMembers {
                       .toList())
               .addAllPorts(service.getEndpoint().getPortsList())
               .setAnswersEarly(answersEarly)
+              .setOwnStack(Stacks.owner(Kinds.SERVICE, service))
               .setStack(privateNames.scope(service));
       member.addAllPrivateNames(privateNames.among(service, member.getNamesList()));
       for (var ip : service.getEndpoint().getVirtualIpsList()) {
@@ -120,6 +121,7 @@ public final class NetworkMembers {
         NetworkEndpoint.newBuilder()
             .setId(task.getId())
             .setServiceId(task.getServiceId())
+            .setOwnStack(Stacks.owner(Kinds.SERVICE, service))
             .setStack(privateNames.scope(service))
             .addNames(Slot.taskName(service.getSpec().getName(), task))
             .setReady(mayServe && status.getState() == TaskState.TASK_STATE_RUNNING)

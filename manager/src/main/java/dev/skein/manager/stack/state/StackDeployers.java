@@ -1,5 +1,6 @@
 package dev.skein.manager.stack.state;
 
+import dev.skein.proto.v1.ShareKind;
 import dev.skein.proto.v1.User;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.UserSpec;
@@ -17,15 +18,34 @@ import java.util.stream.Stream;
 public final class StackDeployers {
   private StackDeployers() {}
 
-  /// Returns the names of the stack's deployers, sorted.
-  public static List<String> of(ClusterState state, String stack) {
+  /// Returns all users with the deployer role.
+  public static List<UserSpec> all(ClusterState state) {
     return state.objects(Kinds.USER).values().stream()
         .map(User::getSpec)
         .filter(user -> user.getRole() == UserRole.USER_ROLE_DEPLOYER)
-        .filter(user -> user.getStacksList().stream().anyMatch(own -> Owners.covers(own, stack)))
+        .toList();
+  }
+
+  public static boolean deploys(UserSpec user, String stack) {
+    return user.getRole() == UserRole.USER_ROLE_DEPLOYER
+        && user.getStacksList().stream().anyMatch(own -> Owners.covers(own, stack));
+  }
+
+  /// Returns the names of the stack's deployers, sorted.
+  public static List<String> of(ClusterState state, String stack) {
+    return all(state).stream()
+        .filter(user -> deploys(user, stack))
         .map(UserSpec::getName)
         .sorted()
         .toList();
+  }
+
+  /// Whether one of the stack's deployers has this grant.
+  public static boolean hasGrant(ClusterState state, String stack, ShareKind kind, String name) {
+    return all(state).stream()
+        .filter(user -> deploys(user, stack))
+        .flatMap(user -> user.getSharesList().stream())
+        .anyMatch(share -> share.getKind() == kind && share.getName().equals(name));
   }
 
   /// Returns the deployers' names for each of these stacks that has any, in one pass over the

@@ -1,7 +1,6 @@
 package dev.skein.manager.volume.admission;
 
 import dev.skein.common.text.UserText;
-import dev.skein.manager.access.owner.OwnerWarnings;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.NodeRequirements;
@@ -36,7 +35,6 @@ public final class VolumeWarnings {
       var object = change.hasCreate() ? change.getCreate() : change.getUpdate();
       if (object.hasService() && !object.getService().getPendingDelete()) {
         warnings.addAll(MountWarnings.of(before, object.getService()));
-        warnings.addAll(OwnerWarnings.of(before, object.getService()));
       }
     }
     if (admitted.changes().stream().anyMatch(Change::hasRemove)) {

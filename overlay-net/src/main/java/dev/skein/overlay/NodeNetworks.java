@@ -6,6 +6,7 @@ import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Threads;
 import dev.skein.model.network.Lans;
 import dev.skein.model.network.Networks;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.wiring.ConnectionResets;
@@ -21,6 +22,7 @@ import dev.skein.overlay.wiring.PortGuard;
 import dev.skein.overlay.wiring.TaskFirewall;
 import dev.skein.overlay.wiring.TaskTrafficProbe;
 import dev.skein.overlay.wiring.Underlay;
+import dev.skein.proto.v1.BlockedConnection;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Diagnosis.Finding;
@@ -121,7 +123,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     this.nanoTime = nanoTime;
     support = KernelSupport.of(node, wireGuard);
     fabric = new NodeNetworkFabric(node, support.wireGuard(), () -> served);
-    taskFirewall = new TaskFirewall(node, fabric, hostPorts::byTask, () -> table);
+    taskFirewall = new TaskFirewall(node, fabric, hostPorts::byTask, () -> table, nanoTime);
     migrations = new MigrationNetwork(node, fabric);
     watch = new OverlayProber(node.nodeId(), fabric, () -> table, this::avoid);
     if (Files.isReadable(node.directory())) {
@@ -217,10 +219,24 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   }
 
   @Override
-  public void setFirewallEnabled(boolean enabled) {
-    if (taskFirewall.setEnabled(enabled)) {
+  public void forgetFirewallPolicy(String taskId) {
+    taskFirewall.forgetPolicy(taskId);
+  }
+
+  @Override
+  public void setFirewallMode(TaskFirewallMode mode) {
+    if (taskFirewall.setMode(mode)) {
       work.release();
     }
+  }
+
+  public TaskFirewallMode firewallMode() {
+    return taskFirewall.mode();
+  }
+
+  /// See [TaskFirewall#blocked].
+  public List<BlockedConnection> blockedConnections() {
+    return taskFirewall.blocked();
   }
 
   @Override

@@ -1,5 +1,6 @@
 package dev.skein.overlay;
 
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.NetworkUpdate;
@@ -27,11 +28,14 @@ public interface TaskNetwork {
   void adopt(String taskId, List<PortConfig> ports);
 
   /// Sets how the task firewall treats a task. Call it before [#attach], and at each change. The
-  /// policy outlasts [#detach], until an empty one replaces it.
+  /// policy outlasts [#detach], until [#forgetFirewallPolicy].
   default void setFirewallPolicy(String taskId, TaskFirewallPolicy policy) {}
 
-  /// Takes the cluster's setting `task_firewall`.
-  default void setFirewallEnabled(boolean enabled) {}
+  /// Drops the policy of a task that has ended.
+  default void forgetFirewallPolicy(String taskId) {}
+
+  /// Takes the cluster's setting. Until then, the firewall is on by default.
+  default void setFirewallMode(TaskFirewallMode mode) {}
 
   /// Takes the peers that an earlier daemon knew, for containers that start before any [#update].
   default void restorePeers(List<NetworkPeer> saved) {}

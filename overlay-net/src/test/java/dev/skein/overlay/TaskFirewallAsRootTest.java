@@ -1,5 +1,9 @@
 package dev.skein.overlay;
 
+import static dev.skein.model.network.TaskFirewallMode.OFF;
+import static dev.skein.model.network.TaskFirewallMode.ON;
+import static dev.skein.model.network.TaskFirewallMode.ON_BY_DEFAULT;
+import static dev.skein.model.network.TaskFirewallMode.PENDING;
 import static dev.skein.overlay.Hosts.ask;
 import static dev.skein.overlay.Hosts.await;
 import static dev.skein.overlay.Hosts.get;
@@ -7,8 +11,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.host.net.Namespace;
+import dev.skein.model.network.Ports;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.overlay.AttachRequest.Mode;
 import dev.skein.overlay.Hosts.Host;
+import dev.skein.proto.v1.BlockedConnection;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
@@ -19,6 +26,7 @@ import java.net.InetSocketAddress;
 import java.net.PortUnreachableException;
 import java.nio.ByteBuffer;
 import java.nio.channels.DatagramChannel;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.BeforeEach;
@@ -31,7 +39,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 final class TaskFirewallAsRootTest {
   private static final PortConfig TCP = PortConfig.newBuilder().setTargetPort(80).build();
   private static final PortConfig UDP = TCP.toBuilder().setProtocol(Protocol.PROTOCOL_UDP).build();
-  private static final TaskFirewallPolicy OPEN = TaskFirewallPolicy.getDefaultInstance();
+  private static final TaskFirewallPolicy OPEN =
+      TaskFirewallPolicy.newBuilder().setExceptionsRecorded(true).build();
   private static final TaskFirewallPolicy PROTECTED =
       OPEN.toBuilder().addProtectedTargets("80/tcp").addProtectedTargets("80/udp").build();
   private static final TaskFirewallPolicy PORTS = OPEN.toBuilder().setAllowPorts(true).build();
@@ -53,6 +62,7 @@ final class TaskFirewallAsRootTest {
 
   @Test
   void noTaskReachesAProtectedPortExceptOverASharedNetwork() throws IOException {
+    setMode(OFF);
     var vm = new StandIn(hosts, there.attach(StandIn.request(Mode.BRIDGE, List.of()))).inside;
     var clients = List.of(container(here, "near"), container(there, "far"), vm);
     var member = there.task("member", "shop", "10.0.1.9/24");
@@ -75,6 +85,7 @@ final class TaskFirewallAsRootTest {
 
   @Test
   void aProtectedPortIsClosedInAnEncryptedClusterToo() throws IOException {
+    setMode(OFF);
     var far = container(there, "far");
     var open = replica(2, OPEN, TCP).getFirst();
     var closed = replica(3, PROTECTED, TCP).getFirst();
@@ -90,6 +101,7 @@ final class TaskFirewallAsRootTest {
 
   @Test
   void protectionComesAndGoesWhileAFlowIsEstablished() throws IOException {
+    setMode(OFF);
     var port = replica(2, OPEN, UDP).getFirst();
     for (var host : List.of(here, there)) {
       var flow = hosts.flow(container(host, "client"), here.address(), port);
@@ -103,6 +115,7 @@ final class TaskFirewallAsRootTest {
 
   @Test
   void aTasksReplyOpensNoFlowToAProtectedPort() throws IOException {
+    setMode(OFF);
     here.networks.setFirewallPolicy("web", PROTECTED);
     var web = here.attach("web", Mode.BRIDGE, List.of(), UDP);
     var replica = bound(new Namespace(Objects.requireNonNull(web.namespace())), 80);
@@ -125,10 +138,9 @@ final class TaskFirewallAsRootTest {
   }
 
   @Test
-  void theSettingClosesAllAssignedPortsAndItsExceptionOpensNoProtectedOne() throws IOException {
+  void allAssignedPortsAreClosedAndTheExceptionOpensNoProtectedOne() throws IOException {
     var open = replica(2, OPEN, TCP).getFirst();
     var closed = replica(3, PROTECTED, TCP).getFirst();
-    enable(true);
     for (var host : List.of(here, there)) {
       host.networks.setFirewallPolicy("scraper", PORTS);
       var scraper = container(host, "scraper");
@@ -140,16 +152,8 @@ final class TaskFirewallAsRootTest {
   }
 
   @Test
-  void theSettingBlocksMetadataButNotItsDns() throws IOException {
-    var standIns = List.of("169.254.169.254", "fd00:ec2::254");
-    hosts.wire.ip(
-        List.of(
-            "address add 169.254.169.254/32 dev br0",
-            "address add fd00:ec2::254/128 dev br0 nodad",
-            "address add 2001:db8::fe/64 dev br0 nodad"));
-    addIpv6(here.own(), "2001:db8::1");
-    here.own().ip(List.of("route add default via " + Hosts.STRANGER));
-    hosts.serve(hosts.wire, "stand-in");
+  void metadataIsBlockedButNotItsDns() throws IOException {
+    var standIns = serveMetadata();
     var at = new InetSocketAddress(standIns.getFirst(), 53);
     var dns = hosts.closeLater(hosts.wire.call(() -> DatagramChannel.open().bind(at)));
     Hosts.repeat(dns, () -> dns.send(ByteBuffer.allocate(3), dns.receive(ByteBuffer.allocate(1))));
@@ -159,15 +163,126 @@ final class TaskFirewallAsRootTest {
     setPolicy(here, "exempt", OPEN.toBuilder().setAllowMetadata(true).build());
 
     for (var standIn : standIns) {
-      enable(false);
+      setMode(OFF);
       assertThat(get(client, standIn)).startsWith("stand-in");
-      enable(true);
+      setMode(ON_BY_DEFAULT);
       assertRefused(client, standIn, 80);
       assertThat(get(exempt, standIn)).startsWith("stand-in");
       assertThat(get(here.own(), standIn)).startsWith("stand-in");
     }
     assertThat(ask(hosts.flow(client, standIns.getFirst(), 53))).hasSize(3);
     assertThat(get(client, Hosts.STRANGER)).startsWith("stand-in");
+  }
+
+  @Test
+  void theDefaultRestrictsATaskOnlyOnceItsPolicyHasTheRecordedExceptions() throws IOException {
+    var metadata = serveMetadata().getFirst();
+    var port = replica(2, OPEN, TCP).getFirst();
+    there.networks.setFirewallMode(PENDING);
+    var near = container(here, "near");
+    var far = container(there, "far");
+    assertRefused(near, metadata, 80);
+
+    setPolicy(here, "near", TaskFirewallPolicy.getDefaultInstance());
+    setPolicy(there, "far", TaskFirewallPolicy.getDefaultInstance());
+    assertThat(get(near, metadata)).startsWith("stand-in");
+    assertThat(get(near, here.address(), port)).startsWith("web.2");
+    assertThat(get(far, here.address(), port)).startsWith("web.2");
+    assertThat(there.own().run("nft", "list sets")).doesNotContain("refused");
+
+    setMode(ON);
+    assertRefused(near, metadata, 80);
+    assertRefused(far, here.address(), port);
+  }
+
+  @Test
+  void aPortWithAnAddressRefusesTasksAtOnceWhateverTheirExceptions() throws IOException {
+    var loopback = TCP.toBuilder().setHostAddr("127.0.0.1").build();
+    var port = replica(2, PROTECTED, loopback).getFirst();
+    var ofOlderLeader = replica(3, TaskFirewallPolicy.getDefaultInstance(), loopback).getFirst();
+    here.own().ip(List.of("address add 192.0.2.101/24 dev eth0"));
+    setMode(OFF);
+    setPolicy(here, "near", PORTS);
+    setPolicy(there, "far", PORTS);
+    var near = container(here, "near");
+
+    for (var client : List.of(near, container(there, "far"))) {
+      assertRefused(client, here.address(), port);
+      assertRefused(client, "192.0.2.101", port);
+    }
+    assertRefused(near, here.address(), ofOlderLeader);
+    assertThat(get(there.own(), here.address(), port)).startsWith("web.2");
+  }
+
+  @Test
+  void onBridgeNoOtherTaskReachesAProtectedTarget() throws IOException {
+    serveMetadata();
+    setMode(OFF);
+    var published = TCP.toBuilder().setPublishMode(PublishMode.PUBLISH_MODE_HOST).build();
+    var attached = here.attach("web", Mode.BRIDGE, List.of(), TCP, published);
+    var web = hosts.serve(attached, "web");
+    var ports = attached.ports().stream().map(PortConfig::getPublishedPort).toList();
+    setPolicy(here, "client", PORTS);
+    var other = here.attach("client", Mode.BRIDGE, List.of());
+    var client = hosts.serve(other, "client");
+    var ipv6 = web.run("ip", "-6", "-brief", "address").replaceAll("(?s).* (fec0\\S+)/.*", "$1");
+
+    for (var address : List.of(attached.addresses().getFirst(), ipv6)) {
+      setPolicy(here, "web", PROTECTED.toBuilder().clearExceptionsRecorded().build());
+      assertThat(get(client, address)).startsWith("web");
+      setPolicy(here, "web", OPEN.toBuilder().addProtectedTargets("80/udp").build());
+      assertThat(get(client, address)).startsWith("web");
+      assertThatThrownBy(() -> ask(hosts.flow(client, address, 80)))
+          .isInstanceOf(PortUnreachableException.class);
+      setPolicy(here, "web", PROTECTED);
+      assertRefused(client, address, 80);
+      assertThat(get(here.own(), address)).startsWith("web");
+      assertThat(get(web, address)).as("a sidecar or a health check").startsWith("web");
+    }
+    assertThat(get(client, here.address(), ports.getLast())).startsWith("web");
+    assertThat(get(there.own(), here.address(), ports.getFirst())).startsWith("web");
+    assertThat(ask(hosts.flow(web, other.addresses().getFirst(), 80))).isEqualTo("client");
+    assertThat(here.networks.blockedConnections())
+        .containsExactlyInAnyOrder(
+            blocked("client", TCP, 80).setTargetTaskId("web").build(),
+            blocked("client", UDP, 80).setTargetTaskId("web").build());
+  }
+
+  @Test
+  void theClientsNodeRemembersABlockedConnectionForAWhileAfterTheTaskHasEnded() throws IOException {
+    var metadata = serveMetadata();
+    var ports = replica(2, OPEN, TCP, UDP);
+    for (var host : List.of(here, there)) {
+      var client = container(host, "client");
+      assertThat(host.networks.blockedConnections()).isEmpty();
+      assertRefused(client, here.address(), ports.getFirst());
+      assertThatThrownBy(() -> ask(hosts.flow(client, here.address(), ports.getLast())))
+          .isInstanceOf(PortUnreachableException.class);
+      host.networks.detach("client");
+      hosts.publish();
+      assertThat(host.networks.blockedConnections())
+          .containsExactlyInAnyOrder(
+              blocked("client", TCP, ports.getFirst()).setNodeId(here.place.nodeId()).build(),
+              blocked("client", UDP, ports.getLast()).setNodeId(here.place.nodeId()).build());
+    }
+    hosts.pass(Duration.ofMinutes(15));
+    for (var address : metadata) {
+      assertRefused(container(here, "probe" + metadata.indexOf(address)), address, 80);
+    }
+    assertThat(here.networks.blockedConnections())
+        .noneMatch(each -> each.getTaskId().equals("client"))
+        .filteredOn(BlockedConnection::getMetadata)
+        .extracting(BlockedConnection::getTaskId)
+        .containsExactlyInAnyOrder("probe0", "probe1");
+
+    // The elements of the sets are no damage.
+    hosts.pass(NodeNetworks.REPAIR_PERIOD);
+    var rules = here.own().run("nft", "--handle", "--terse", "list ruleset");
+    assertRefused(container(here, "late"), metadata.getFirst(), 81);
+    here.own().nft("add table ip other\ndelete table ip other");
+    hosts.pass(NodeNetworks.REPAIR_PERIOD);
+    assertThat(here.own().run("nft", "--handle", "--terse", "list ruleset"))
+        .contains(rules.lines().filter(line -> line.contains("jump note")).toList());
   }
 
   @Test
@@ -238,6 +353,26 @@ final class TaskFirewallAsRootTest {
     assertRefused(far, here.address(), port);
   }
 
+  /// Makes the test's own wire answer at two metadata addresses, and returns them.
+  private List<String> serveMetadata() throws IOException {
+    hosts.wire.ip(
+        List.of(
+            "address add 169.254.169.254/32 dev br0",
+            "address add fd00:ec2::254/128 dev br0 nodad",
+            "address add 2001:db8::fe/64 dev br0 nodad"));
+    addIpv6(here.own(), "2001:db8::1");
+    here.own().ip(List.of("route add default via " + Hosts.STRANGER));
+    hosts.serve(hosts.wire, "stand-in");
+    return List.of("169.254.169.254", "fd00:ec2::254");
+  }
+
+  private static BlockedConnection.Builder blocked(String task, PortConfig like, int port) {
+    return BlockedConnection.newBuilder()
+        .setTaskId(task)
+        .setProtocol(Ports.protocol(like))
+        .setPort(port);
+  }
+
   private DatagramChannel bound(Namespace task, int port) throws IOException {
     return hosts.closeLater(
         task.call(() -> DatagramChannel.open().bind(new InetSocketAddress(port))));
@@ -277,8 +412,8 @@ final class TaskFirewallAsRootTest {
     hosts.publish();
   }
 
-  private void enable(boolean isOn) {
-    List.of(here, there).forEach(host -> host.networks.setFirewallEnabled(isOn));
+  private void setMode(TaskFirewallMode mode) {
+    List.of(here, there).forEach(host -> host.networks.setFirewallMode(mode));
     hosts.publish();
   }
 

@@ -4,6 +4,7 @@ import dev.skein.host.cgroup.TaskUsage;
 import dev.skein.host.file.DiskCaches;
 import dev.skein.ingress.IngressMesh;
 import dev.skein.metrics.Metrics;
+import dev.skein.proto.v1.BlockedConnection;
 import dev.skein.proto.v1.NodeOutlook;
 import dev.skein.worker.agent.log.forward.LogForwarder;
 import dev.skein.worker.runtime.TaskRuntime;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /// Samples the usage of a worker's tasks and mesh, and the node's outlook, and sends the samples to
 /// the leader. Thread-safe.
@@ -40,6 +42,7 @@ final class NodeMeter {
       LogForwarder forwarder,
       AgentHandle agent,
       Function<Path, DiskCaches.Amount> unusedImages,
+      Supplier<List<BlockedConnection>> blocked,
       Runnable beforeSample) {
     this.runtimes = runtimes;
     this.mesh = mesh;
@@ -69,7 +72,11 @@ final class NodeMeter {
         new PeriodicWork(
             "node-outlook",
             OutlookSampler.PERIOD::toNanos,
-            () -> outlook = outlooks.sample(agent.leader().orElse(null)));
+            () ->
+                outlook =
+                    outlooks.sample(agent.leader().orElse(null)).toBuilder()
+                        .addAllBlockedConnections(blocked.get())
+                        .build());
   }
 
   void start() {

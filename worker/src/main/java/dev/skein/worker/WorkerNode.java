@@ -244,6 +244,7 @@ public final class WorkerNode implements AutoCloseable {
             forwarder,
             agent,
             this::prunableImages,
+            networks::blockedConnections,
             this::noteUnserved);
     checker =
         new NodeChecker(

@@ -9,6 +9,7 @@ import dev.skein.model.access.Principals;
 import dev.skein.model.access.TokenCredential;
 import dev.skein.model.alert.ChannelNames;
 import dev.skein.model.image.ImageName;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.model.service.ServiceCounts;
 import dev.skein.model.vm.Vms;
 import dev.skein.proto.v1.AddChannelRequest;
@@ -277,7 +278,7 @@ final class AuditEntry {
           changes(old.getSpec(), ServiceCounts.filled(spec), keepsOwn);
       case NodeSpec spec when before instanceof Node old -> changes(old.getSpec(), spec, keepsOwn);
       case ClusterSpec spec when before instanceof Cluster old ->
-          changes(old.getSpec(), spec, keepsOwn);
+          changes(old.getSpec(), TaskFirewallMode.storedSpec(old, spec), keepsOwn);
       case NodeSpec spec -> changes(NodeSpec.getDefaultInstance(), spec, keepsOwn);
       case ServiceSpec spec -> {
         named(spec.getName());

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.ArrayList;
 import java.util.List;
 
 /// Changes one namespace's nftables by netlink, about a hundred times as fast as `nft`. Keep it
@@ -21,6 +22,10 @@ public final class Nftables implements AutoCloseable {
   private static final int NFT_MSG_GETSETELEM = 13;
   private static final int NFT_MSG_GETGEN = 16;
   private static final int NFTA_GEN_ID = 1;
+  private static final int NFTA_SET_ELEM_LIST_ELEMENTS = 3;
+  private static final int NFTA_LIST_ELEM = 1;
+  private static final int NFTA_SET_ELEM_KEY = 1;
+  private static final int NFTA_DATA_VALUE = 1;
   private static final int NLM_F_DUMP = 0x300;
   private static final int NFGENMSG_BYTES = 4;
 
@@ -63,6 +68,24 @@ public final class Nftables implements AutoCloseable {
   public List<ByteBuffer> elements(int family, String table, String set) throws IOException {
     var which = NftBatch.in(family, table).with(NftBatch.NFTA_SET_NAME, set);
     return ask(NFT_MSG_GETSETELEM, NLM_F_DUMP, which);
+  }
+
+  /// Returns the keys of a set's elements, in the kernel's encoding.
+  public List<byte[]> keys(int family, String table, String set) throws IOException {
+    var keys = new ArrayList<byte[]>();
+    for (var answer : elements(family, table, set)) {
+      var list = attribute(answer, NFTA_SET_ELEM_LIST_ELEMENTS).order(ByteOrder.nativeOrder());
+      while (list.hasRemaining()) {
+        var element = attribute(list, NFTA_LIST_ELEM).order(ByteOrder.nativeOrder());
+        var key = attribute(element, NFTA_SET_ELEM_KEY).order(ByteOrder.nativeOrder());
+        var value = attribute(key, NFTA_DATA_VALUE);
+        var bytes = new byte[value.remaining()];
+        value.get(bytes);
+        keys.add(bytes);
+        list.position(list.position() + NetlinkBuffer.aligned(list.getChar(list.position())));
+      }
+    }
+    return keys;
   }
 
   private List<ByteBuffer> ask(int type, int flags, NetlinkBuffer body) throws IOException {

@@ -19,6 +19,7 @@ import dev.skein.manager.service.admission.ExtensionFields;
 import dev.skein.manager.tunnel.admission.TunnelRules;
 import dev.skein.model.container.ContainerSettingRules;
 import dev.skein.model.log.LogSettingRules;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
@@ -58,9 +59,7 @@ record ClusterAdmission(SecureRandom random) {
         // No client switches encryption off by dropping a field that it does not know.
         spec = spec.toBuilder().setTunnel(cluster.getSpec().getTunnel()).build();
       }
-      if (!spec.hasTaskFirewall() && cluster.getSpec().hasTaskFirewall()) {
-        spec = spec.toBuilder().setTaskFirewall(cluster.getSpec().getTaskFirewall()).build();
-      }
+      spec = TaskFirewallMode.storedSpec(cluster, spec);
       if (spec.getImageRetention() == 0) {
         // "Off" is stored as an absent field.
         spec = spec.toBuilder().clearImageRetention().build();

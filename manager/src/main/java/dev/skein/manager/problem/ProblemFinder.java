@@ -21,6 +21,7 @@ import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.route.query.GuardProblems;
 import dev.skein.manager.route.query.RouteProblems;
+import dev.skein.manager.service.query.BlockedServices;
 import dev.skein.manager.service.query.CronJobProblems;
 import dev.skein.manager.service.query.DuplicateMacs;
 import dev.skein.manager.service.query.MemoryKills;
@@ -72,6 +73,7 @@ public final class ProblemFinder {
           GuardProblems::of,
           DuplicateMacs::of,
           MemoryKills::of,
+          BlockedServices::of,
           StackProblems::of,
           StopStartProblems::of,
           ClusterBackupProblems::of,

@@ -13,6 +13,7 @@ import dev.skein.manager.singleton.state.FencedTasks;
 import dev.skein.manager.singleton.state.LeaseHolders;
 import dev.skein.manager.tunnel.state.TunnelProgress;
 import dev.skein.manager.vm.state.GuestSilence;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
@@ -188,6 +189,7 @@ public final class ObjectView {
   /// Removes the private keys of the roots and of the ACME account.
   public static Cluster cluster(Cluster cluster) {
     var shown = cluster.toBuilder().clearRouteAuthority().clearAcmeAccount();
+    shown.setSpec(TaskFirewallMode.shownSpec(cluster));
     if (cluster.hasRootCa()) {
       shown.getRootCaBuilder().clearKey();
     }

@@ -61,6 +61,8 @@ final class ProblemFindings {
       // These outlast the trouble. Whatever is still wrong has a finding of its own.
       case PROBLEM_TYPE_MEMORY_KILLS, PROBLEM_TYPE_UPDATE_FAILED, PROBLEM_TYPE_DEPLOYMENT_FAILED ->
           finding("services", problem, Severity.SEVERITY_SKIPPED);
+      // Most blocked connections are harmless probes.
+      case PROBLEM_TYPE_TASK_BLOCKED -> finding("services", problem, Severity.SEVERITY_SKIPPED);
       case PROBLEM_TYPE_MANAGER_REPLACED ->
           finding("autopilot", problem, Severity.SEVERITY_SKIPPED);
       case PROBLEM_TYPE_FAILED_OVER -> finding("failovers", problem, Severity.SEVERITY_SKIPPED);

@@ -201,6 +201,7 @@ class ChecksTest {
     "PROBLEM_TYPE_DEPLOYMENT_FAILED,web,services,skipped",
     "PROBLEM_TYPE_UPDATE_FAILED,web,services,skipped",
     "PROBLEM_TYPE_MEMORY_KILLS,web,services,skipped",
+    "PROBLEM_TYPE_TASK_BLOCKED,web,services,skipped",
     "PROBLEM_TYPE_BACKUP_FAILED,worker,volume backups,failure",
     "PROBLEM_TYPE_CHANNEL_FAILING,'',channel failing,failure"
   })

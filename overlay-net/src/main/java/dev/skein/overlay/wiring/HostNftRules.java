@@ -56,7 +56,7 @@ final class HostNftRules {
 
   /// A task sends from its own address only, and never to the node's loopback (CVE-2020-8558).
   /// Behind a published port with an address, the node's own port for the task is for the mesh
-  /// alone.
+  /// alone. [TaskFirewallRules] rejects the node's own tasks there, so that they don't hang.
   private static List<String> guard(
       Underlay node, NetworkTable table, List<SandboxRecord> sandboxes) {
     var rules = new ArrayList<String>();
@@ -80,11 +80,12 @@ final class HostNftRules {
       var members =
           Stream.concat(Stream.of(node.address()), peers).map(InetAddress::getHostAddress);
       rules.add(
-          "ip daddr %s meta l4proto . th dport %s iifname != { lo, %s } ip saddr != %s drop"
+          "ip daddr %s meta l4proto . th dport %s iifname != { lo, %s } iifname != %s ip saddr != %s drop"
               .formatted(
                   node.address().getHostAddress(),
                   IpArguments.set(confined.stream()),
                   MESH_TUNNEL,
+                  UPLINKS,
                   IpArguments.set(members)));
     }
     return rules;

@@ -17,9 +17,11 @@ import org.jspecify.annotations.Nullable;
 public final class StaticNftTable {
 
   private static final Pattern CHAIN = Pattern.compile("(?m)^\\s*chain ([\\w.-]+) \\{");
+  private static final Pattern SET = Pattern.compile("(?ms)^\\tset \\S+ \\{.*?^\\t}");
 
   private final Namespace namespace;
   private final String table;
+  private final Map<String, String> sets;
   private Map<String, Chain> applied = Map.of();
 
   /// The kernel's listing of the applied table; null until the first check after a change.
@@ -38,7 +40,13 @@ public final class StaticNftTable {
   }
 
   StaticNftTable(Namespace namespace, String family, String name) {
+    this(namespace, family, name, Map.of());
+  }
+
+  /// @param sets the definitions of sets, by name; each is created once a rule uses it
+  StaticNftTable(Namespace namespace, String family, String name, Map<String, String> sets) {
     this.namespace = namespace;
+    this.sets = sets;
     table = family + " " + name;
   }
 
@@ -95,9 +103,10 @@ public final class StaticNftTable {
     return listing.lines().filter(line -> line.matches("\t\t(?!type )\\S.*")).count();
   }
 
+  /// Leaves out the sets, whose elements come and go.
   private String list() {
     try {
-      return namespace.run("nft", "list table " + table);
+      return SET.matcher(namespace.run("nft", "list table " + table)).replaceAll("");
     } catch (IOException e) {
       // The table is gone. Any other cause makes the next write fail too.
       return "";
@@ -106,7 +115,15 @@ public final class StaticNftTable {
 
   private void write(Map<String, Chain> all, Map<String, Chain> changed, Collection<String> before)
       throws IOException {
-    var script = new StringBuilder(script(table, changed));
+    var rules = script(table, changed);
+    var script = new StringBuilder();
+    sets.forEach((name, definition) -> {
+      if (rules.contains("@" + name + " ")) {
+        script.append(
+            "add table %1$s\nadd set %1$s %2$s { %3$s }\n".formatted(table, name, definition));
+      }
+    });
+    script.append(rules);
     for (var verb : List.of("flush", "delete")) {
       before.stream()
           .filter(name -> !all.containsKey(name))

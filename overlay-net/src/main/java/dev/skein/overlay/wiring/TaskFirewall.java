@@ -1,7 +1,11 @@
 package dev.skein.overlay.wiring;
 
+import dev.skein.host.net.NftBatch;
+import dev.skein.host.net.Nftables;
 import dev.skein.host.process.KernelText;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.overlay.table.NetworkTable;
+import dev.skein.proto.v1.BlockedConnection;
 import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.TaskFirewallPolicy;
@@ -13,13 +17,16 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 
 /// Keeps [TaskFirewallRules] in the kernel. Their table exists only while it has work to do, and
-/// stays while the daemon is stopped. Thread-safe; only [#apply] blocks.
+/// stays while the daemon is stopped. Thread-safe; only [#apply] and [#blocked] block.
 public final class TaskFirewall {
-  private static final TaskFirewallPolicy NONE = TaskFirewallPolicy.getDefaultInstance();
+  /// The policy of a task that has none.
+  private static final TaskFirewallPolicy NO_EXCEPTIONS =
+      TaskFirewallPolicy.newBuilder().setExceptionsRecorded(true).build();
 
   private final Underlay node;
   private final NodeNetworkFabric fabric;
@@ -27,19 +34,27 @@ public final class TaskFirewall {
   private final Supplier<NetworkTable> table;
   private final StaticNftTable rules;
   private final Map<String, TaskFirewallPolicy> policies = new ConcurrentHashMap<>();
-  private final AtomicBoolean enabled = new AtomicBoolean();
+  private final AtomicReference<TaskFirewallMode> mode =
+      new AtomicReference<>(TaskFirewallMode.ON_BY_DEFAULT);
+  private final LongSupplier nanoTime;
+  private final BlockedConnections blocked = new BlockedConnections();
   private volatile List<NetworkPeer> savedPeers = List.of();
   private volatile boolean started;
   private volatile boolean mayExist = true;
   private boolean lowersOwnTtl;
+
+  /// The ids of the tasks that the last [#apply] saw, by their uplinks' numbers.
+  private Map<Integer, String> clients = Map.of();
 
   /// @param ports the ports of the attached tasks, by task id
   public TaskFirewall(
       Underlay node,
       NodeNetworkFabric fabric,
       Supplier<Map<String, List<PortConfig>>> ports,
-      Supplier<NetworkTable> table) {
+      Supplier<NetworkTable> table,
+      LongSupplier nanoTime) {
     this.node = node;
+    this.nanoTime = nanoTime;
     this.fabric = fabric;
     this.ports = ports;
     this.table = table;
@@ -47,7 +62,11 @@ public final class TaskFirewall {
   }
 
   private static StaticNftTable rulesOf(Underlay node) {
-    return new StaticNftTable(node.host(), "skein_" + node.tag() + "_firewall");
+    return new StaticNftTable(node.host(), "inet", tableName(node), TaskFirewallRules.SETS);
+  }
+
+  private static String tableName(Underlay node) {
+    return "skein_" + node.tag() + "_firewall";
   }
 
   /// Removes the rules of a node that no longer runs.
@@ -62,14 +81,21 @@ public final class TaskFirewall {
 
   /// Sets a task's policy, and returns whether it has changed.
   public boolean setPolicy(String taskId, TaskFirewallPolicy policy) {
-    return policy.equals(NONE)
-        ? policies.remove(taskId) != null
-        : !policy.equals(policies.put(taskId, policy));
+    return !policy.equals(policies.put(taskId, policy));
+  }
+
+  /// Drops the policy of a task that has ended.
+  public void forgetPolicy(String taskId) {
+    policies.remove(taskId);
   }
 
   /// Takes the cluster's setting, and returns whether it has changed.
-  public boolean setEnabled(boolean isOn) {
-    return enabled.getAndSet(isOn) != isOn;
+  public boolean setMode(TaskFirewallMode newMode) {
+    return mode.getAndSet(newMode) != newMode;
+  }
+
+  public TaskFirewallMode mode() {
+    return mode.get();
   }
 
   /// Sets the nodes that count as peers until the managers have sent a table.
@@ -93,7 +119,14 @@ public final class TaskFirewall {
       var ttl = node.host().call(this::defaultTtl).strip();
       lowersOwnTtl = TaskFirewallRules.resemblesTag(Integer.parseInt(ttl));
     }
-    var chains = new TaskFirewallRules(enabled.get(), tasks(), peers(), lowersOwnTtl).chains();
+    var present = clients();
+    if (!present.entrySet().containsAll(clients.entrySet())) {
+      // A task may have ended because it was blocked.
+      collect();
+    }
+    clients = present;
+    var now = mode.get();
+    var chains = new TaskFirewallRules(now, tasks(now), peers(), lowersOwnTtl).chains();
     if (!chains.isEmpty()) {
       mayExist = true;
       rules.apply(chains, check);
@@ -103,19 +136,66 @@ public final class TaskFirewall {
     }
   }
 
-  private List<TaskFirewallRules.Task> tasks() {
+  /// Returns the connections that were refused lately. Call it at least every 30 seconds.
+  public synchronized List<BlockedConnection> blocked() {
+    collect();
+    return blocked.recent(nanoTime.getAsLong());
+  }
+
+  private void collect() {
+    if (!hasRules() || mode.get() == TaskFirewallMode.PENDING || clients.isEmpty()) {
+      return;
+    }
+    try (var kernel = new Nftables(node.host())) {
+      for (var set : TaskFirewallRules.SETS.keySet()) {
+        var keys = kernel.keys(NftBatch.INET, tableName(node), set);
+        if (!keys.isEmpty()) {
+          blocked.add(keys, owners(), nanoTime.getAsLong());
+        }
+      }
+    } catch (IOException e) {
+      // Somebody has removed the table, and the next repair restores it.
+    }
+  }
+
+  private BlockedConnections.Owners owners() {
+    var nodes = new HashMap<InetAddress, String>();
+    for (var peer : table.get().peers().values()) {
+      PortGuard.addresses(List.of(peer)).forEach(address -> nodes.put(address, peer.getNodeId()));
+    }
+    var tasks = new HashMap<InetAddress, String>();
+    clients.forEach((uplink, id) -> {
+      tasks.put(IpArguments.address(Uplinks.address(uplink)), id);
+      tasks.put(IpArguments.address(Uplinks.ipv6Address(uplink)), id);
+    });
+    return new BlockedConnections.Owners(tasks, nodes, node.nodeId());
+  }
+
+  private Map<Integer, String> clients() {
+    var ids = new HashMap<Integer, String>();
+    fabric.sandboxes().forEach((id, sandbox) -> ids.put(sandbox.record().getUplink(), id));
+    return ids;
+  }
+
+  private List<TaskFirewallRules.Task> tasks(TaskFirewallMode now) {
     var tasks = new HashMap<String, TaskFirewallRules.Task>();
-    ports.get().forEach((id, given) -> tasks.put(id, task(id, "", given)));
+    ports
+        .get()
+        .forEach((id, given) ->
+            tasks.put(id, new TaskFirewallRules.Task("", false, given, policy(id, now))));
     for (var sandbox : fabric.sandboxes().values()) {
       var record = sandbox.record();
       var link = Uplinks.PREFIX + record.getUplink();
-      tasks.put(sandbox.id(), task(sandbox.id(), link, record.getPortsList()));
+      tasks.put(
+          sandbox.id(),
+          new TaskFirewallRules.Task(
+              link, record.getBridged(), record.getPortsList(), policy(sandbox.id(), now)));
     }
     return List.copyOf(tasks.values());
   }
 
-  private TaskFirewallRules.Task task(String id, String link, List<PortConfig> given) {
-    return new TaskFirewallRules.Task(link, given, policies.getOrDefault(id, NONE));
+  private TaskFirewallPolicy policy(String id, TaskFirewallMode now) {
+    return now.enforced(policies.getOrDefault(id, NO_EXCEPTIONS));
   }
 
   private List<InetAddress> peers() {

@@ -1,8 +1,11 @@
 package dev.skein.overlay.wiring;
 
 import static dev.skein.overlay.wiring.IpArguments.set;
+import static java.util.stream.Collectors.toMap;
+import static java.util.stream.Collectors.toSet;
 
 import dev.skein.model.network.Ports;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.overlay.wiring.StaticNftTable.Chain;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
@@ -10,23 +13,26 @@ import dev.skein.proto.v1.TaskFirewallPolicy;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
-/// The rules that keep tasks from replicas' assigned ports, and from cloud metadata. Pure.
+/// The rules that keep tasks from replicas' assigned and protected ports, and from cloud metadata.
+/// Pure.
 ///
 /// Only the sending node knows that a packet comes from a task, because it masquerades the packet.
 /// Only the replica's node knows a protected port before it opens. So the sender tags its tasks'
 /// packets by their TTL, and the replica's node rejects tagged packets.
 ///
-/// @param enabled the cluster's setting, without which only protected ports are closed
 /// @param peers the addresses of the other nodes
 /// @param lowersOwnTtl whether this node's own packets [could pass as tagged][#resemblesTag]
 record TaskFirewallRules(
-    boolean enabled, List<Task> tasks, List<InetAddress> peers, boolean lowersOwnTtl) {
+    TaskFirewallMode mode, List<Task> tasks, List<InetAddress> peers, boolean lowersOwnTtl) {
 
   /// How many routers a tag survives. The tags lie between the usual initial TTLs 128 and 255.
   private static final int HOPS = 40;
@@ -36,7 +42,18 @@ record TaskFirewallRules(
   private static final int TASK_TAG = EXEMPT_TAG + HOPS;
 
   private static final String FROM_TASK = "iifname \"" + Uplinks.PREFIX + "*\"";
+  private static final String TO_TASK = "oifname \"" + Uplinks.PREFIX + "*\"";
   private static final String HAS_PORTS = "meta l4proto { tcp, udp, sctp }";
+
+  private static final Set<InetAddress> METADATA =
+      Stream.of(Family.values())
+          .flatMap(family -> Stream.of(family.metadata.split(", ")))
+          .map(IpArguments::address)
+          .collect(toSet());
+
+  /// The sets in which the kernel notes refused connections: client, server, protocol and port.
+  static final Map<String, String> SETS =
+      Stream.of(Family.values()).collect(toMap(family -> family.set, Family::setDefinition));
 
   private enum Family {
     IPV4("ip", "ttl", "169.254.169.254, 169.254.42.42, 100.100.100.200, 168.63.129.16"),
@@ -47,23 +64,45 @@ record TaskFirewallRules(
 
     final String header;
     final String ttl;
+    final String metadata;
     final String toMetadata;
+    final String set;
 
     Family(String header, String ttl, String metadata) {
       this.header = header;
       this.ttl = header + " " + ttl;
+      this.metadata = metadata;
       toMetadata = "%s daddr { %s }".formatted(header, metadata);
+      set = "refused_" + header;
+    }
+
+    /// An element must outlast the period in which the node reads the set.
+    String setDefinition() {
+      return "type %1$s_addr . %1$s_addr . inet_proto . inet_service; flags dynamic, timeout; timeout 60s; size 1024;"
+          .formatted(name().toLowerCase(Locale.ROOT));
+    }
+
+    /// `nft` needs the match of the protocols to know the type of the port.
+    String note() {
+      return ("meta nfproto %s meta l4proto { tcp, udp, sctp, icmp, ipv6-icmp } update @%s { ct"
+              + " original %3$s saddr . ct original %3$s daddr . ct protocol . ct original"
+              + " proto-dst }")
+          .formatted(name().toLowerCase(Locale.ROOT), set, header);
     }
   }
 
   /// A task or standalone container on this node.
   ///
   /// @param link the name of its uplink, which may be missing; empty on the network `host`
-  record Task(String link, List<PortConfig> ports, TaskFirewallPolicy policy) {
+  record Task(String link, boolean isBridged, List<PortConfig> ports, TaskFirewallPolicy policy) {
     boolean protects(PortConfig port) {
       var target = Ports.text(port.getProtocol(), port.getTargetPort());
       return policy.getProtectedTargetsList().contains(target);
     }
+  }
+
+  static boolean isMetadata(InetAddress address) {
+    return METADATA.contains(address);
   }
 
   /// Whether a packet that starts with this TTL can arrive with that of a tagged packet.
@@ -76,18 +115,28 @@ record TaskFirewallRules(
     var chains = new TreeMap<String, Chain>();
     var sends = tasks.stream().anyMatch(task -> !task.link.isEmpty());
     var metadata = new ArrayList<String>();
-    if (enabled && sends) {
+    if (mode.isOn() && sends) {
       chains.put("metadata", new Chain("", metadata()));
       for (var family : Family.values()) {
         metadata.add(family.toMetadata + " jump metadata");
       }
     }
+    var forwarded = new ArrayList<>(metadata);
+    for (var toProtected : toProtectedTargets()) {
+      // A translated connection has come through a published or an internal port.
+      chains.put("bridged", new Chain("", List.of("ct status dnat return", "goto refuse")));
+      forwarded.add(toProtected + " jump bridged");
+    }
     // Older kernels can't reject before routing, so the forward hook sees translated ports.
     addHook(chains, "input", List.of(), metadata, false);
-    addHook(chains, "forward", sends ? tags() : List.of(), metadata, true);
+    addHook(chains, "forward", sends ? tags() : List.of(), forwarded, true);
     if (!chains.isEmpty()) {
-      var refusal = List.of("meta l4proto tcp reject with tcp reset", "reject");
+      var refusal =
+          List.of(FROM_TASK + " jump note", "meta l4proto tcp reject with tcp reset", "reject");
       chains.put("refuse", new Chain("", refusal));
+      // The cluster can still roll back to release 0.9.0, which keeps rewriting a table with sets.
+      var notes = Stream.of(Family.values()).filter(_ -> mode != TaskFirewallMode.PENDING);
+      chains.put("note", new Chain("", notes.map(Family::note).toList()));
     }
     if (lowersOwnTtl && !peers.isEmpty()) {
       chains.put("output", new Chain("filter hook output priority -10", untag()));
@@ -98,21 +147,30 @@ record TaskFirewallRules(
   /// The rules see every packet, so that established flows end when a port closes.
   ///
   /// @param tags also apply to replies, which open a new flow on a node that has forgotten theirs
+  /// @param closed the other rules for this node's tasks, which no exception `ports` lifts
   private void addHook(
       Map<String, Chain> chains,
       String hook,
       List<String> tags,
-      List<String> metadata,
+      List<String> closed,
       boolean translated) {
-    var protectedPorts = refusals(translated, true);
-    var otherPorts = enabled ? refusals(translated, false) : List.<String>of();
+    var protectedPorts = refusals(translated, Task::protects);
+    var otherPorts =
+        mode.isOn()
+            ? refusals(translated, (task, port) -> !task.protects(port))
+            : List.<String>of();
+    // A port with an address is closed to this node's tasks, whatever the leader's release.
+    var confinedPorts =
+        refusals(
+            translated, (task, port) -> Ports.hasSpecificAddress(port) && !task.protects(port));
     var closesPorts = !protectedPorts.isEmpty() || !otherPorts.isEmpty();
-    if (tags.isEmpty() && metadata.isEmpty() && !closesPorts) {
+    if (tags.isEmpty() && closed.isEmpty() && confinedPorts.isEmpty() && !closesPorts) {
       return;
     }
     var local = new ArrayList<>(tags);
     local.add("ct direction reply return");
-    local.addAll(metadata);
+    local.addAll(closed);
+    local.addAll(confinedPorts);
     local.addAll(protectedPorts);
     from(TaskFirewallPolicy::getAllowPorts).forEach(exempt -> local.add(exempt + " return"));
     local.addAll(otherPorts);
@@ -131,17 +189,44 @@ record TaskFirewallRules(
       tagged.addAll(otherPorts);
       chains.put(hook + "_tagged", new Chain("", tagged));
     }
+    if (!tags.isEmpty()) {
+      chains.put("peer_refusal", new Chain("", peerRefusal()));
+      entry.add("tcp flags rst %s jump peer_refusal".formatted(TO_TASK));
+      entry.add("ct state related %s jump peer_refusal".formatted(TO_TASK));
+    }
     chains.put(hook, new Chain("filter hook " + hook + " priority -10", entry));
   }
 
+  /// Notes that another node has refused a new connection. Only this node knows whose it was.
+  private List<String> peerRefusal() {
+    return Stream.of(Family.values())
+        .flatMap(family -> toPeers(family).stream())
+        .map("ct status & assured == 0 ct original %s goto note"::formatted)
+        .toList();
+  }
+
+  /// Matches by link, and so covers all of a task's IPv4 and IPv6 addresses.
+  private List<String> toProtectedTargets() {
+    var targets = new ArrayList<String>();
+    for (var task : tasks) {
+      if (task.isBridged && task.policy.getExceptionsRecorded()) {
+        for (var target : task.policy.getProtectedTargetsList()) {
+          var parts = target.split("/", 2);
+          targets.add("\"%s\" . %s . %s".formatted(task.link, parts[1], parts[0]));
+        }
+      }
+    }
+    return match("oifname . meta l4proto . th dport", targets);
+  }
+
   /// A port in host mode is published, and so is never closed.
-  private List<String> refusals(boolean translated, boolean isProtected) {
+  private List<String> refusals(boolean translated, BiPredicate<Task, PortConfig> isClosed) {
     var numbers = new TreeMap<String, Set<Integer>>();
     for (var task : tasks) {
       for (var port : task.ports) {
         if (task.link.isEmpty() != translated
             && port.getPublishMode() != PublishMode.PUBLISH_MODE_HOST
-            && task.protects(port) == isProtected) {
+            && isClosed.test(task, port)) {
           numbers
               .computeIfAbsent(Ports.name(port.getProtocol()), _ -> new TreeSet<>())
               .add(port.getPublishedPort());

@@ -1,6 +1,7 @@
 package dev.skein.model.network;
 
 import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.TaskFirewallPolicy;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -17,6 +18,16 @@ public final class ContainerExceptions {
     return Stream.of(value.split(",")).map(String::strip).filter(one -> !one.isEmpty()).toList();
   }
 
+  /// Returns how the task firewall treats the container.
+  public static TaskFirewallPolicy policy(ContainerInfo container) {
+    var exceptions = of(container);
+    return TaskFirewallPolicy.newBuilder()
+        .setAllowMetadata(exceptions.contains(FirewallExceptions.METADATA))
+        .setAllowPorts(exceptions.contains(FirewallExceptions.PORTS))
+        .setExceptionsRecorded(true)
+        .build();
+  }
+
   /// Validates the label of a new container.
   ///
   /// @throws IllegalArgumentException if one of its values names no exception
@@ -26,6 +37,14 @@ public final class ContainerExceptions {
     } catch (IllegalArgumentException e) {
       throw new IllegalArgumentException("invalid label " + LABEL + ": " + e.getMessage(), e);
     }
+  }
+
+  /// Marks a new container. One that is created during an upgrade, without the label, keeps the
+  /// access that it starts with.
+  public static ContainerInfo created(ContainerInfo container, TaskFirewallMode mode) {
+    return mode == TaskFirewallMode.PENDING && !container.getConfig().containsLabels(LABEL)
+        ? upgrade(container.toBuilder().clearPredatesFirewallDefaults().build(), false)
+        : container.toBuilder().setPredatesFirewallDefaults(false).build();
   }
 
   /// Marks a record of release 0.9.0 or earlier, and labels it with the access that the container

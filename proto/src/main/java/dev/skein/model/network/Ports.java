@@ -28,6 +28,11 @@ public final class Ports {
     return NumericAddress.parse(port.getHostAddr());
   }
 
+  /// Whether the port is published on one address, and not on all.
+  public static boolean hasSpecificAddress(PortConfig port) {
+    return address(port).filter(address -> !address.isAnyLocalAddress()).isPresent();
+  }
+
   /// The protocol with this [#name].
   ///
   /// @throws IllegalArgumentException if there is none

@@ -72,7 +72,7 @@ abstract class OffersStory {
     assertThat(withoutTerminal(CLUSTER.leader().host()))
         .contains("https://letsencrypt.org/repository/", "  skein swarm update --acme-agree-terms")
         .contains("  skein volume repository add backups", "  skein alert channel add ops -")
-        .contains("  skein swarm update --autopilot", "  skein swarm update --task-firewall")
+        .contains("  skein swarm update --autopilot")
         .contains("  skein swarm update --image-retention 10");
     assertThat(withoutTerminal("unix://" + CLUSTER.directory().resolve("none")))
         .startsWith("Warning: ");
@@ -126,7 +126,6 @@ abstract class OffersStory {
       answer("URL (", "http" + origin + "/bad/hunter2");
       answer("URL (", "http" + origin + "/good/hunter2");
       answer("Switch it on?", "y");
-      answer("Enable the task firewall?", "y");
       answer("Enable image retention?", "y");
       assertThat(terminal.waitFor(Await.SOON.toSeconds(), TimeUnit.SECONDS)).isTrue();
       assertThat(Files.readString(screen))
@@ -146,7 +145,7 @@ abstract class OffersStory {
     } finally {
       terminal.destroyForcibly();
       var _ = cli.run(words("swarm update --backup-rm --acme-agree-terms=false --autopilot=false"));
-      var _ = cli.run(words("swarm update --task-firewall=false --image-retention=0"));
+      var _ = cli.run(words("swarm update --image-retention=0"));
       var _ = cli.run(words("alert channel rm ops"));
       server.stop(0);
     }

@@ -1,6 +1,7 @@
 package dev.skein.worker.agent;
 
 import dev.skein.common.time.Times;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.model.task.TaskStates;
 import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AgentMessage;
@@ -12,7 +13,6 @@ import dev.skein.proto.v1.NetworksApplied;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.RouteProbe;
-import dev.skein.proto.v1.TaskFirewallPolicy;
 import dev.skein.worker.agent.effect.HealthProber;
 import dev.skein.worker.agent.effect.MigrationTracker;
 import dev.skein.worker.agent.effect.TaskEffectExecutor;
@@ -152,7 +152,7 @@ public final class Agent implements AutoCloseable {
     savedNetworks = memory.networks();
     // The network replaces the earlier daemon's firewall rules before this agent starts.
     known.values().forEach(this::setFirewallPolicy);
-    network.setFirewallEnabled(memory.managers().getTaskFirewall());
+    network.setFirewallMode(TaskFirewallMode.of(memory.managers()));
     network.restorePeers(memory.networks().getPeersList());
     var effects =
         core.recover(known.values(), running, memory.networks(), config.clock().instant());
@@ -459,7 +459,7 @@ public final class Agent implements AutoCloseable {
         case AgentEffect.ManagersChanged(var managers) -> {
           link.managersChanged(managers.getAddrsList());
           journal.saveManagers(managers);
-          network.setFirewallEnabled(managers.getTaskFirewall());
+          network.setFirewallMode(TaskFirewallMode.of(managers));
           hooks.logSettings.accept(managers.getLogs());
           listener.managersChanged(managers);
         }
@@ -497,7 +497,7 @@ public final class Agent implements AutoCloseable {
   }
 
   private void forgotten(String id) {
-    network.setFirewallPolicy(id, TaskFirewallPolicy.getDefaultInstance());
+    network.forgetFirewallPolicy(id);
     metrics.forgotten(id);
     var last = tasks.remove(id);
     if (last != null) {

@@ -7,6 +7,7 @@ import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.Quarantine;
 import dev.skein.host.process.Threads;
 import dev.skein.model.code.ReleasedSentences;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.ManagerList;
@@ -94,13 +95,13 @@ public final class FileJournal implements AgentJournal {
     return journal;
   }
 
-  /// Deletes the managers' addresses from a journal that is not open. The task firewall stays on,
-  /// because the tasks keep running.
+  /// Deletes the managers' addresses from a journal that is not open. The task firewall keeps its
+  /// mode, because the tasks keep running.
   public static void forgetManagers(Path directory) throws IOException {
     var file = directory.resolve(MANAGERS);
-    if (savedManagers(directory).getTaskFirewall()) {
-      var kept = ManagerList.newBuilder().setTaskFirewall(true).build();
-      ChecksummedFile.write(file, kept.toByteArray(), true);
+    var mode = TaskFirewallMode.of(savedManagers(directory));
+    if (mode != TaskFirewallMode.ON_BY_DEFAULT) {
+      ChecksummedFile.write(file, mode.toList().toByteArray(), true);
     } else if (Files.isDirectory(directory) && Files.deleteIfExists(file)) {
       DurableFile.sync(directory);
     }

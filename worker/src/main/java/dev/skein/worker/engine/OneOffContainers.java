@@ -186,7 +186,6 @@ final class OneOffContainers {
     var info =
         request.toBuilder()
             .setCreated(Times.timestamp(now))
-            .setPredatesFirewallDefaults(false)
             .setHostConfig(config.getHostConfig())
             .setConfig(config.toBuilder().clearHostConfig().clearNetworkingConfig())
             .setNetworkSettings(ContainerEndpoints.wanted(config, networks.bridges()));
@@ -211,10 +210,10 @@ final class OneOffContainers {
         .filter(DockerRunMounts::isUnnamed)
         .forEach(mount ->
             info.getConfigBuilder().putVolumes(mount.getTarget(), Empty.getDefaultInstance()));
-    add(
+    var completed =
         ContainerInfos.completed(
-                info, access.complete(DockerRunOptions.task(info.build()), info.getImage()))
-            .build());
+            info, access.complete(DockerRunOptions.task(info.build()), info.getImage()));
+    add(ContainerExceptions.created(completed.build(), networks.node().firewallMode()));
   }
 
   private synchronized void add(ContainerInfo container) throws IOException {

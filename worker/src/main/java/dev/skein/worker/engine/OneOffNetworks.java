@@ -2,6 +2,7 @@ package dev.skein.worker.engine;
 
 import static dev.skein.common.text.InputChecks.require;
 
+import dev.skein.model.network.ContainerExceptions;
 import dev.skein.model.network.Networks;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.NodeNetworks;
@@ -38,6 +39,7 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
   /// Keeps what a container had under an earlier daemon.
   void adopt(ContainerInfo container) {
     var settings = container.getNetworkSettings();
+    node.setFirewallPolicy(container.getId(), ContainerExceptions.policy(container));
     overlays.adopt(container.getId(), requests(container, settings).values());
     bridges.hold(container.getId(), settings);
     node.adopt(container.getId(), DockerRunOptions.ports(settings.getPortsMap()));
@@ -49,6 +51,7 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
     var wanted = container.getNetworkSettings();
     var host = container.getHostConfig();
     var given = obtain(container, wanted);
+    node.setFirewallPolicy(id, ContainerExceptions.policy(container));
     // A container that restarts has its namespace still.
     var attached = node.ownNetwork(id).orElse(null);
     if (attached == null) {
@@ -96,6 +99,7 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
   /// Frees a container's addresses and ports, and returns its settings without them.
   NetworkSettings leave(ContainerInfo container) {
     node.detach(container.getId());
+    node.forgetFirewallPolicy(container.getId());
     keepOnly(container, NetworkSettings.getDefaultInstance());
     var settings = NetworkSettings.newBuilder();
     for (var entry : container.getNetworkSettings().getNetworksMap().entrySet()) {

@@ -12,6 +12,7 @@ import dev.skein.manager.session.dispatch.Takeover;
 import dev.skein.manager.session.log.LogBroker;
 import dev.skein.model.access.Principals;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.TaskAddressAndPorts;
 import dev.skein.overlay.TaskNetwork;
@@ -466,7 +467,7 @@ public final class Lab implements AutoCloseable {
   public static final class SimulatedPorts implements TaskNetwork {
     private final AtomicLong next = new AtomicLong(20_000);
     final Map<String, TaskFirewallPolicy> policies = new ConcurrentHashMap<>();
-    volatile boolean firewallEnabled;
+    volatile TaskFirewallMode firewallMode = TaskFirewallMode.ON_BY_DEFAULT;
 
     @Override
     public void setFirewallPolicy(String taskId, TaskFirewallPolicy policy) {
@@ -474,8 +475,8 @@ public final class Lab implements AutoCloseable {
     }
 
     @Override
-    public void setFirewallEnabled(boolean enabled) {
-      firewallEnabled = enabled;
+    public void setFirewallMode(TaskFirewallMode mode) {
+      firewallMode = mode;
     }
 
     @Override

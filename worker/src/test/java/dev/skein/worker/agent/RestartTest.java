@@ -7,6 +7,7 @@ import static dev.skein.proto.v1.TaskState.TASK_STATE_SHUTDOWN;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.TaskFirewallPolicy;
@@ -99,14 +100,18 @@ final class RestartTest {
     cluster.setFeatureLevel(FeatureLevels.PROGRAM);
     lab.change(ChangeSets.update(cluster.build()).toBuilder());
     cluster = lab.store.state().clusterOrEmpty().toBuilder();
-    cluster.getSpecBuilder().getTaskFirewallBuilder().setEnabled(true);
+    cluster.getSpecBuilder().getTaskFirewallBuilder().setEnabled(false);
     lab.change(ChangeSets.update(cluster.build()).toBuilder());
     var service = Objects.requireNonNull(lab.store.state().service("s1")).toBuilder();
     service.getSpecBuilder().addRoutesBuilder().setTargetPort(80).addAllow("10.0.0.0/8");
     lab.change(ChangeSets.update(service.build()).toBuilder());
-    var policy = TaskFirewallPolicy.newBuilder().addProtectedTargets("80/tcp").build();
+    var policy =
+        TaskFirewallPolicy.newBuilder()
+            .addProtectedTargets("80/tcp")
+            .setExceptionsRecorded(true)
+            .build();
     lab.await("the policy", () -> policy.equals(worker.network.policies.get("t1")));
-    assertThat(worker.network.firewallEnabled).isTrue();
+    assertThat(worker.network.firewallMode).isEqualTo(TaskFirewallMode.OFF);
 
     lab.leaderless();
     kill(worker);
@@ -114,7 +119,7 @@ final class RestartTest {
     var again = start();
 
     assertThat(again.network.policies).containsEntry("t1", policy);
-    assertThat(again.network.firewallEnabled).isTrue();
+    assertThat(again.network.firewallMode).isEqualTo(TaskFirewallMode.OFF);
   }
 
   @Test

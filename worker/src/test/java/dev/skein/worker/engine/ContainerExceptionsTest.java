@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import dev.skein.model.network.ContainerExceptions;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.proto.v1.ContainerInfo;
 import org.junit.jupiter.api.Test;
 
@@ -33,10 +34,16 @@ final class ContainerExceptionsTest {
   }
 
   @Test
-  void aNewContainerGainsNothing() {
-    var record = ContainerInfo.newBuilder().setPredatesFirewallDefaults(false).build();
+  void aNewContainerGainsExceptionsOnlyDuringAnUpgrade() {
+    for (var mode : TaskFirewallMode.values()) {
+      var record = ContainerExceptions.created(ContainerInfo.getDefaultInstance(), mode);
 
-    assertThat(ContainerExceptions.upgrade(record, false)).isEqualTo(record);
+      assertThat(ContainerExceptions.upgrade(record, false)).isEqualTo(record);
+      assertThat(ContainerExceptions.policy(record).getAllowMetadata())
+          .isEqualTo(mode == TaskFirewallMode.PENDING);
+      assertThat(ContainerExceptions.of(ContainerExceptions.created(labelled("ports"), mode)))
+          .containsExactly("ports");
+    }
   }
 
   private static ContainerInfo labelled(String value) {

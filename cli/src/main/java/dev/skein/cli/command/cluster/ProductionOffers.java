@@ -30,8 +30,8 @@ import java.util.HexFormat;
 import java.util.List;
 
 /// Offers what production needs and a cluster still lacks: ACME, backups, a channel for alerts, the
-/// autopilot, the task firewall and image retention. It runs the ordinary commands with the
-/// answers, and prints the commands for whatever is skipped.
+/// autopilot and image retention. It runs the ordinary commands with the answers, and prints the
+/// commands for whatever is skipped.
 public final class ProductionOffers {
   private static final String REPOSITORY = "backups";
   private static final String CHANNEL = "ops";
@@ -112,15 +112,6 @@ public final class ProductionOffers {
           "The autopilot spreads replicas again after a failure, and replaces a dead manager.",
           console -> confirms(console, "Switch it on?") && swarmUpdate("--autopilot"),
           "swarm update --autopilot");
-    }
-    if (!spec.getTaskFirewall().getEnabled()) {
-      propose(
-          "The task firewall blocks containers and VMs from cloud metadata and from replicas'"
-              + " internal ports. Services that use them, such as those with cloud credentials or"
-              + " Prometheus, first need --task-firewall-allow-add of \"skein service update\".",
-          console ->
-              confirms(console, "Enable the task firewall?") && swarmUpdate("--task-firewall"),
-          "swarm update --task-firewall");
     }
     if (spec.getImageRetention() == 0) {
       propose(

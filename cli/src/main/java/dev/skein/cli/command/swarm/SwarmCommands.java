@@ -69,7 +69,7 @@ public final class SwarmCommands {
       Flag.uint("encrypt-port", "UDP port for WireGuard (initially 2377)");
   private static final Flag TASK_FIREWALL =
       Flag.bool(
-          "task-firewall", "Block tasks from cloud metadata and from replicas' internal ports");
+          "task-firewall", "Block tasks from cloud metadata and internal ports (initially on)");
   private static final Flag IMAGE_RETENTION =
       Flag.uint(
           "image-retention",

@@ -76,9 +76,8 @@ public final class InfoCommand {
         sheet.inner("Encryption", phase.isEmpty() ? "off" : phase);
         Json.texts(info, "Swarm.Cluster.TunnelWaits")
             .forEach(each -> sheet.inner(" Waiting", each));
-        if (Json.flag(info, "Swarm.Cluster.Spec.TaskFirewall.Enabled")) {
-          sheet.inner("Task Firewall", "on");
-        }
+        boolean isFirewallOn = Json.flag(info, "Swarm.Cluster.Spec.TaskFirewall.Enabled");
+        sheet.inner("Task Firewall", isFirewallOn ? "on" : "off");
         long retention = Json.number(info, "Swarm.Cluster.Spec.ImageRetention", 0);
         if (retention != 0) {
           sheet.inner("Image Retention", retention + " unused tags per repository");

@@ -62,6 +62,10 @@ record ProblemScope(ReadScope scope) {
       cause = cause.replaceFirst(": .*", ".");
       shown.setRepair(problem.getRepair().replaceFirst("\\. .*", "."));
     }
+    if (problem.getType() == ProblemType.PROBLEM_TYPE_TASK_BLOCKED && !scope.seesAll()) {
+      // The target may belong to another stack.
+      cause = cause.replaceFirst(" of service \\S+$", " of a service.");
+    }
     return shown.setCause(cause).setText(cause + " " + shown.getRepair()).build();
   }
 

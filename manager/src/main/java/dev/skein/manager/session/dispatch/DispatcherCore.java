@@ -14,6 +14,7 @@ import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.manager.volume.session.VolumeFeed;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.RootCertificates;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AgentMessage;
@@ -302,13 +303,15 @@ public final class DispatcherCore {
           var task = change.of(Kinds.TASK);
           var node = change.of(Kinds.NODE);
           var service = change.of(Kinds.SERVICE);
+          var cluster = change.of(Kinds.CLUSTER);
           if (task != null) {
             taskChanged(task, now);
           } else if (node != null) {
             nodeChanged(node, now);
           } else if (service != null) {
             sessions.serviceChanged(service, state);
-          } else if (change.is(Kinds.CLUSTER)) {
+          } else if (cluster != null) {
+            sessions.clusterChanged(cluster, state);
             clusterChanged();
             sessions.all().forEach(this::followRouteNodes);
           }
@@ -474,7 +477,7 @@ public final class DispatcherCore {
     if (cluster != null) {
       list.setTrustRoot(RootCertificates.trusted(cluster))
           .setRestoreIndex(cluster.getRestoration().getIndex())
-          .setTaskFirewall(cluster.getSpec().getTaskFirewall().getEnabled())
+          .mergeFrom(TaskFirewallMode.of(cluster).toList())
           .setUnlockKeyDigest(UnlockKey.digest(UnlockKey.of(cluster.getUnlockKey())));
       if (cluster.getSpec().hasLogs()) {
         list.setLogs(cluster.getSpec().getLogs());

@@ -1,15 +1,17 @@
 package dev.skein.manager.session.dispatch;
 
 import dev.skein.common.time.Times;
+import dev.skein.manager.service.state.FirewallPolicies;
 import dev.skein.manager.session.feed.AssignmentBuilder;
 import dev.skein.manager.session.feed.FeedOutput;
-import dev.skein.manager.session.feed.FirewallPolicies;
 import dev.skein.manager.session.feed.SecretDelivery;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.network.FirewallExceptions;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Assignments;
 import dev.skein.proto.v1.ChangeSet;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.Service;
@@ -103,7 +105,7 @@ final class SessionTable implements FeedOutput {
                 != AnonymousVolumes.areDiscarded(after.getSpec())
             || before.getSpec().getWorkload() != after.getSpec().getWorkload()
             || !before.getSharesList().equals(after.getSharesList());
-    var revisions = FirewallPolicies.changed(before, after);
+    var revisions = FirewallPolicies.changed(state.clusterOrEmpty(), before, after);
     if (!concernsAll && revisions.isEmpty()) {
       return;
     }
@@ -115,6 +117,22 @@ final class SessionTable implements FeedOutput {
         session.update(AssignmentBuilder.brief(state, task).build());
         touched.add(session);
       }
+    }
+  }
+
+  /// Sends every task's firewall policy once an upgrade has recorded the exceptions.
+  void clusterChanged(ObjectChange<Cluster> change, ClusterState state) {
+    var before = change.before();
+    if (before == null
+        || FirewallExceptions.areRecorded(before)
+            == FirewallExceptions.areRecorded(change.object())) {
+      return;
+    }
+    for (var session : byNode.values()) {
+      state.tasksOfNode(session.nodeId).stream()
+          .filter(AssignmentBuilder::isAssigned)
+          .forEach(task -> session.update(AssignmentBuilder.brief(state, task).build()));
+      touched.add(session);
     }
   }
 

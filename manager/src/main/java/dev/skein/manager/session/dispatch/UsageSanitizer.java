@@ -7,6 +7,7 @@ import dev.skein.proto.v1.DiskUseKind;
 import dev.skein.proto.v1.NodeOutlook;
 import dev.skein.proto.v1.NodeStats;
 import dev.skein.proto.v1.NodeUsage;
+import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.RouteTraffic;
 import dev.skein.proto.v1.ServiceTraffic;
 import dev.skein.proto.v1.TaskStats;
@@ -23,6 +24,8 @@ record UsageSanitizer(ReportSanitizer intake) {
   private static final int FAILURES_MAX = 4;
   private static final int EJECTED_MAX = 4;
   private static final int CAUSE_CHARS = 64;
+  private static final int BLOCKED_MAX = 256;
+  private static final int BLOCKED_BYTES_MAX = 256;
 
   /// The bytes and the inodes of three file systems.
   private static final int DISKS_MAX = 6;
@@ -105,6 +108,12 @@ record UsageSanitizer(ReportSanitizer intake) {
         .filter(isTask)
         .distinct()
         .forEach(taken::addMemoryKilledTaskIds);
+    told.getBlockedConnectionsList().stream()
+        .limit(BLOCKED_MAX)
+        .filter(blocked -> isTask.test(blocked.getTaskId()))
+        .filter(blocked -> blocked.getSerializedSize() <= BLOCKED_BYTES_MAX)
+        .filter(blocked -> blocked.getProtocol() != Protocol.UNRECOGNIZED)
+        .forEach(taken::addBlockedConnections);
     return taken.build();
   }
 

@@ -3,6 +3,7 @@ package dev.skein.manager.session.feed;
 import dev.skein.common.time.Times;
 import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.manager.route.state.RoutePorts;
+import dev.skein.manager.service.state.FirewallPolicies;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.SlotIdentities;
 import dev.skein.manager.service.state.TemplateExpander;
@@ -109,7 +110,7 @@ public final class AssignmentBuilder {
             .on(node)
             .forEach(mount -> assigned.addShareTargets(mount.spec().getTarget()));
       }
-      var policy = FirewallPolicies.of(service, task.getSpecVersion());
+      var policy = FirewallPolicies.of(state.clusterOrEmpty(), service, task.getSpecVersion());
       if (policy != null) {
         assigned.setFirewall(policy);
       }

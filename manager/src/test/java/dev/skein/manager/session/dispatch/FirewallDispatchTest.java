@@ -7,17 +7,27 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.Specs;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.problem.state.Observation;
+import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.query.ObjectView;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.manager.session.feed.FirewallPolicies;
+import dev.skein.manager.service.query.BlockedServices;
+import dev.skein.manager.service.state.FirewallPolicies;
+import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.AgentHello;
 import dev.skein.proto.v1.AssignedTask;
+import dev.skein.proto.v1.BlockedConnection;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.ManagerList;
 import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
@@ -30,6 +40,7 @@ import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.state.ChangeSets;
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -103,7 +114,12 @@ class FirewallDispatchTest {
   void anExceptionReplacesNoTaskAndSurvivesDockersUpdates() throws Rejection {
     update(web("shop.test:80").addTaskFirewallAllow("ports"), false);
     update(web().putLabels("by", "docker"), true);
-    assertThat(sentPolicy()).isEqualTo(TaskFirewallPolicy.newBuilder().setAllowPorts(true).build());
+    assertThat(sentPolicy())
+        .isEqualTo(
+            TaskFirewallPolicy.newBuilder()
+                .setAllowPorts(true)
+                .setExceptionsRecorded(true)
+                .build());
     assertThat(service().getSpecVersion()).isEqualTo(1);
     assertThatThrownBy(() -> update(web().addTaskFirewallAllow("all"), false))
         .hasMessageContaining("use metadata, ports or host-firewall:PORT");
@@ -111,9 +127,127 @@ class FirewallDispatchTest {
 
   @Test
   void aClientThatOmitsTheSettingKeepsIt() throws Rejection {
-    assertThat(sentSettingAfter(setting(true))).isTrue();
-    assertThat(sentSettingAfter(ClusterSpec.newBuilder().setName("other"))).isTrue();
-    assertThat(sentSettingAfter(setting(false))).isFalse();
+    assertThat(sentSettingAfter(setting(false))).isEqualTo(TaskFirewallMode.OFF);
+    assertThat(sentSettingAfter(ClusterSpec.newBuilder().setName("other")))
+        .isEqualTo(TaskFirewallMode.OFF);
+    assertThat(sentSettingAfter(setting(true))).isEqualTo(TaskFirewallMode.ON);
+  }
+
+  @Test
+  void theDefaultIsShownAsOnAndReachesNoNodeOfThePreviousRelease() throws Rejection {
+    var shown = ObjectView.cluster(cluster()).getSpec();
+    assertThat(shown.getTaskFirewall().getEnabled()).isTrue();
+    assertThat(sentSettingAfter(shown.toBuilder())).isEqualTo(TaskFirewallMode.ON_BY_DEFAULT);
+    assertThat(sentManagers().getTaskFirewall()).isFalse();
+  }
+
+  @Test
+  void theDefaultWaitsForTheRecordedExceptionsAndComesWithThem() throws Rejection {
+    setPending(true);
+    assertThat(sentSettingAfter(ObjectView.cluster(cluster()).getSpec().toBuilder()))
+        .isEqualTo(TaskFirewallMode.PENDING);
+    update(web("shop.test:80").addTaskFirewallAllow("metadata"), false);
+    assertThat(sentPolicy().getExceptionsRecorded()).isFalse();
+
+    setPending(false);
+    assertThat(TaskFirewallMode.of(sentManagers())).isEqualTo(TaskFirewallMode.ON_BY_DEFAULT);
+    assertThat(sentPolicy().getExceptionsRecorded()).isTrue();
+    assertThat(sentPolicy().getAllowMetadata()).isTrue();
+  }
+
+  @Test
+  void anEnabledFirewallStaysOnDuringAnUpgrade() throws Rejection {
+    setPending(true);
+    assertThat(sentSettingAfter(setting(true))).isEqualTo(TaskFirewallMode.ON);
+    assertThat(TaskFirewallMode.ON.enforced(sentPolicy()).getAllowMetadata()).isFalse();
+    setPending(false);
+    assertThat(TaskFirewallMode.of(sentManagers())).isEqualTo(TaskFirewallMode.ON);
+  }
+
+  @Test
+  void aNodeTakesNoListForTheDefaultAndOneOfThePreviousReleaseForPending() {
+    assertThat(TaskFirewallMode.of(ManagerList.getDefaultInstance()))
+        .isEqualTo(TaskFirewallMode.ON_BY_DEFAULT);
+    assertThat(TaskFirewallMode.of(ManagerList.newBuilder().addAddrs("m:1").build()))
+        .isEqualTo(TaskFirewallMode.PENDING);
+    assertThat(TaskFirewallMode.values())
+        .allMatch(mode -> TaskFirewallMode.of(mode.toList()) == mode);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "127.0.0.1, 5432/tcp",
+    "::1, 5432/tcp",
+    "203.0.113.5, 5432/tcp",
+    "0.0.0.0, ''",
+    "::, ''"
+  })
+  void aSpecificAddressProtectsAPublishedPortsTarget(String address, String expected) {
+    var spec = web();
+    spec.getEndpointSpecBuilder().addPortsBuilder().setTargetPort(5432).setHostAddr(address);
+    assertThat(String.join(" ", protectedTargets(spec))).isEqualTo(expected);
+    setPending(true);
+    assertThat(protectedTargets(spec)).isEmpty();
+  }
+
+  @Test
+  void blockedMetadataIsAProblemUntilTheExceptionExistsOrTheFirewallIsOff() throws Rejection {
+    var blocked = BlockedConnection.newBuilder().setTaskId("t").setMetadata(true);
+    var problem = problems(blocked).getFirst();
+    assertThat(problem.getId()).isEqualTo("task-blocked/web");
+    assertThat(problem.getText())
+        .contains("cloud metadata", "do nothing", "update --task-firewall-allow-add metadata web");
+    assertThat(Problems.impairsService(problem)).isFalse();
+
+    update(web("shop.test:80").addTaskFirewallAllow("metadata"), false);
+    assertThat(problems(blocked)).isEmpty();
+    update(web("shop.test:80").addTaskFirewallAllow("ports"), false);
+    assertThat(problems(blocked)).hasSize(1);
+    sentSettingAfter(setting(false));
+    assertThat(problems(blocked)).isEmpty();
+  }
+
+  @Test
+  void aRefusedPortIsAProblemOnlyIfTheFirewallClosesIt() throws Rejection {
+    var task = requireNonNull(world.store.state().task("t")).toBuilder();
+    task.getStatusBuilder().addPortsBuilder().setTargetPort(80).setPublishedPort(20_001);
+    world.change(ChangeSets.update(task.build()).toBuilder());
+    var tcp = BlockedConnection.newBuilder().setTaskId("t").setProtocol(Protocol.PROTOCOL_TCP);
+    var internal = tcp.clone().setNodeId("n1").setPort(20_001);
+    var onBridge = tcp.clone().setTargetTaskId("t").setPort(80);
+
+    assertThat(problems(internal.clone().setPort(20_002))).isEmpty();
+    assertThat(problems(onBridge)).isEmpty();
+    assertThat(problems(internal).getFirst().getText())
+        .contains("internal port for 80/tcp", "--task-firewall-allow-add ports web");
+    update(web("shop.test:80").addTaskFirewallAllow("ports"), false);
+    assertThat(problems(internal)).isEmpty();
+
+    update(web("shop.test:80,allow=10.0.0.0/8").addTaskFirewallAllow("ports"), false);
+    for (var blocked : List.of(internal, onBridge)) {
+      assertThat(problems(blocked).getFirst().getText())
+          .contains("protected port 80/tcp of service web", "overlay network")
+          .doesNotContain("--task-firewall-allow");
+    }
+  }
+
+  private List<Problem> problems(BlockedConnection.Builder blocked) {
+    var stats = NodeStats.newBuilder();
+    stats.getOutlookBuilder().addBlockedConnections(blocked);
+    var taken =
+        new UsageSanitizer(new ReportSanitizer()).stats(stats.build(), _ -> true, _ -> true);
+    return BlockedServices.of(
+        new Observation(world.store.state(), Map.of("n1", taken), List.of(), world.now));
+  }
+
+  private Cluster cluster() {
+    return world.store.state().clusterOrEmpty();
+  }
+
+  private void setPending(boolean isPending) {
+    world.change(
+        ChangeSets.update(cluster().toBuilder().setExceptionsPending(isPending).build())
+            .toBuilder());
   }
 
   private long join(String node) {
@@ -132,9 +266,9 @@ class FirewallDispatchTest {
     return spec;
   }
 
-  private static List<String> protectedTargets(ServiceSpec.Builder spec) {
+  private List<String> protectedTargets(ServiceSpec.Builder spec) {
     var service = Service.newBuilder().setSpecVersion(1).setSpec(spec).build();
-    return requireNonNull(FirewallPolicies.of(service, 1)).getProtectedTargetsList();
+    return requireNonNull(FirewallPolicies.of(cluster(), service, 1)).getProtectedTargetsList();
   }
 
   private static ClusterSpec.Builder setting(boolean isOn) {
@@ -163,14 +297,17 @@ class FirewallDispatchTest {
         .getFirewall();
   }
 
-  private boolean sentSettingAfter(ClusterSpec.Builder spec) throws Rejection {
+  private TaskFirewallMode sentSettingAfter(ClusterSpec.Builder spec) throws Rejection {
     var request = UpdateClusterRequest.newBuilder().setSpec(spec).build();
     admit(new Mutation.UpdateCluster(request, world.now));
+    return TaskFirewallMode.of(sentManagers());
+  }
+
+  private ManagerList sentManagers() {
     return requireNonNull(world.sent.get(session)).stream()
         .filter(DispatcherMessage::hasManagers)
         .toList()
         .getLast()
-        .getManagers()
-        .getTaskFirewall();
+        .getManagers();
   }
 }

@@ -6,7 +6,6 @@ import dev.skein.overlay.TaskNetwork;
 import dev.skein.proto.v1.AssignedTask;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Task;
-import dev.skein.proto.v1.TaskFirewallPolicy;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;
@@ -185,7 +184,7 @@ public final class QemuMigrator implements VmMigrator, MigrationTracker, AutoClo
   private void discard(String taskId) throws IOException {
     parts.vms().remove(taskId);
     parts.network().detach(taskId);
-    parts.network().setFirewallPolicy(taskId, TaskFirewallPolicy.getDefaultInstance());
+    parts.network().forgetFirewallPolicy(taskId);
   }
 
   private void closeLanding(String jobId) {

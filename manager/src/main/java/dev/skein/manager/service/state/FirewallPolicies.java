@@ -1,8 +1,9 @@
-package dev.skein.manager.session.feed;
+package dev.skein.manager.service.state;
 
 import dev.skein.model.network.FirewallExceptions;
 import dev.skein.model.network.Ports;
 import dev.skein.model.route.Routes;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.Service;
@@ -22,33 +23,38 @@ public final class FirewallPolicies {
   private FirewallPolicies() {}
 
   /// Returns the policy for the tasks of a revision, or null if the service no longer has it.
-  public static @Nullable TaskFirewallPolicy of(Service service, long specVersion) {
+  public static @Nullable TaskFirewallPolicy of(
+      Cluster cluster, Service service, long specVersion) {
     var revision = SpecRevisions.find(service, specVersion);
     if (revision == null) {
       return null;
     }
     var spec = service.getSpec();
+    var areRecorded = FirewallExceptions.areRecorded(cluster);
     var targets = new TreeSet<String>();
     Stream.of(spec.getEndpointSpec(), revision.getEndpoint())
         .flatMap(endpoint -> endpoint.getPortsList().stream())
-        .filter(port -> port.getOptions().getAllowCount() > 0)
+        .filter(port ->
+            port.getOptions().getAllowCount() > 0
+                || (areRecorded && Ports.hasSpecificAddress(port)))
         .forEach(port -> targets.add(Ports.text(port.getProtocol(), port.getTargetPort())));
     protectedByRoutes(spec.getRoutesList(), revision)
         .forEach(port -> targets.add(Ports.text(Protocol.PROTOCOL_TCP, port)));
     return TaskFirewallPolicy.newBuilder()
         .addAllProtectedTargets(targets)
+        .setExceptionsRecorded(areRecorded)
         .setAllowMetadata(spec.getTaskFirewallAllowList().contains(FirewallExceptions.METADATA))
         .setAllowPorts(spec.getTaskFirewallAllowList().contains(FirewallExceptions.PORTS))
         .build();
   }
 
   /// Returns the versions of the revisions whose policy a change of the service has changed.
-  public static Set<Long> changed(Service before, Service after) {
+  public static Set<Long> changed(Cluster cluster, Service before, Service after) {
     var versions = new HashSet<>(List.of(before.getSpecVersion()));
     before.getRevisionsList().forEach(revision -> versions.add(revision.getVersion()));
     versions.removeIf(version -> {
-      var policy = of(after, version);
-      return policy == null || policy.equals(of(before, version));
+      var policy = of(cluster, after, version);
+      return policy == null || policy.equals(of(cluster, before, version));
     });
     return versions;
   }

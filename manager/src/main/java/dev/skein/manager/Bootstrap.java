@@ -12,7 +12,6 @@ import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.RootCa;
-import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import java.security.SecureRandom;
@@ -37,9 +36,6 @@ public final class Bootstrap {
             .setRootCa(root)
             .setFeatureLevel(FeatureLevels.PROGRAM)
             .setJoinTokens(JoinToken.createBoth(root, random));
-    if (settings.getSpec().getTunnel().getEnabled()) {
-      cluster.setTunnelPhase(TunnelPhase.TUNNEL_PHASE_ON);
-    }
     return ChangeSets.of(now, ChangeSets.create(cluster.build()), ChangeSets.create(first));
   }
 

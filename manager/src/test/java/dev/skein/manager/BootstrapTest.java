@@ -57,7 +57,7 @@ class BootstrapTest {
   void aClusterFoundedWithEncryptionNeverHasPlainText() {
     var random = new SecureRandom();
     var now = Instant.parse("2026-01-01T00:00:00Z");
-    var settings = Cluster.newBuilder().setId("c");
+    var settings = Cluster.newBuilder().setId("c").setTunnelPhase(TunnelPhase.TUNNEL_PHASE_ON);
     settings.getSpecBuilder().getTunnelBuilder().setEnabled(true);
     var first = Node.newBuilder().setId("m1").build();
     var store = new InMemoryStore();

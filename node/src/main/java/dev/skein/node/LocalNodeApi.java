@@ -202,18 +202,21 @@ final class LocalNodeApi implements LocalNode {
 
   @Override
   public void join(JoinRequest request) throws InterruptedException {
-    thread.run(() -> {
-      requireInactive();
-      var keys = joining == null ? CertificateRequest.newKeyPair() : joining;
-      joining = keys;
-      var joined = node.joiner(keys).join(request);
-      node.activateNew(joined.member(), joined.member()::withdraw);
-      joining = null;
-      if (!joined.late().isEmpty()) {
-        node.retryFollow(joined.late());
-        throw new ApiException(503, LATE + joined.late());
-      }
-    });
+    var started =
+        thread.call(() -> {
+          requireInactive();
+          var keys = joining == null ? CertificateRequest.newKeyPair() : joining;
+          joining = keys;
+          var joined = node.joiner(keys).join(request);
+          node.activateNew(joined.member(), joined.member()::withdraw);
+          joining = null;
+          if (!joined.late().isEmpty()) {
+            node.retryFollow(joined.late());
+            throw new ApiException(503, LATE + joined.late());
+          }
+          return joined;
+        });
+    started.awaitTunnel();
   }
 
   @Override

@@ -293,6 +293,11 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     return support.tunnel(node);
   }
 
+  /// Like [#tunnelCapability], but tries the machine again. Blocks.
+  public Capability tunnelCapabilityNow(String wireGuard) {
+    return KernelSupport.of(node, wireGuard).tunnel(node);
+  }
+
   /// Sets the source of the tunnel's port, which [#diagnose] names. It gives 0 without a tunnel.
   public void tunnelPort(IntSupplier port) {
     tunnelPort = port;

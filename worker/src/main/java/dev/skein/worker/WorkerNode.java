@@ -12,9 +12,8 @@ import dev.skein.model.network.Networks;
 import dev.skein.overlay.HostTaskNetwork;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.tunnel.Tunnel;
-import dev.skein.overlay.tunnel.TunnelTrial;
+import dev.skein.overlay.tunnel.TunnelCapability;
 import dev.skein.overlay.wiring.Underlay;
-import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.FloatingOrder;
@@ -93,7 +92,7 @@ public final class WorkerNode implements AutoCloseable {
   private final ProxyDirectory proxyDirectory;
   private final PeriodicWork surveyor;
   private final NodeNetworks networks;
-  private final Capability tunnelCapability;
+  private final TunnelCapability tunnelCapability;
   private final InProcessGrpcServer local;
   private final NodeDescriber describer;
   private final HostReboot reboot = HostReboot.ofThisMachine(this::describeAnew);
@@ -151,6 +150,7 @@ public final class WorkerNode implements AutoCloseable {
     survey = config.newSurvey();
     proxyDirectory = NodeMesh.proxyDirectory(config.directory());
     surveyor = new PeriodicWork("host-survey", HostSurvey.PERIOD::toNanos, this::surveyAgain);
+    var wireGuard = System.getenv().getOrDefault("SKEIN_WIREGUARD", "");
     networks =
         new NodeNetworks(
             Underlay.of(
@@ -159,13 +159,17 @@ public final class WorkerNode implements AutoCloseable {
                     config.dataAddress(),
                     config.everyAddress())
                 .withNodeId(config.nodeId()),
-            System.getenv().getOrDefault("SKEIN_WIREGUARD", ""),
+            wireGuard,
             hostPorts,
             config.nanoTime());
     if (!config.firewallBypass()) {
       networks.forbidFirewallBypass();
     }
-    tunnelCapability = TunnelTrial.of(networks.tunnelCapability());
+    tunnelCapability =
+        new TunnelCapability(
+            networks.tunnelCapability(),
+            () -> networks.tunnelCapabilityNow(wireGuard),
+            () -> !tunnel.isOff());
     migrator =
         new QemuMigrator(
             new QemuMigrator.Parts(
@@ -371,7 +375,7 @@ public final class WorkerNode implements AutoCloseable {
 
   private void received(DispatcherMessage message) {
     if (message.hasTunnel()) {
-      tunnel.update(message.getTunnel());
+      tunnel.update(tunnelCapability.feasible(message.getTunnel()));
       blocking.execute(tunnelKey::update);
     }
     if (message.hasFloating() && !leaving) {
@@ -408,7 +412,8 @@ public final class WorkerNode implements AutoCloseable {
   }
 
   private void surveyAgain() {
-    if (surveyHost()) {
+    var changed = surveyHost();
+    if (tunnelCapability.refresh() || changed) {
       describeAnew();
     }
   }
@@ -465,7 +470,7 @@ public final class WorkerNode implements AutoCloseable {
   public NodeDescription description() {
     var description = describer.describe().toBuilder().addAllFormerNodeIds(formerNodeIds);
     networks.describe(description);
-    description.addCapabilities(tunnelCapability);
+    description.addCapabilities(tunnelCapability.get());
     tunnel.report().ifPresent(description::setTunnel);
     floating.report().ifPresent(description::setFloating);
     engine.describe(description);

@@ -8,6 +8,7 @@ import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.command.dashboard.DashboardCommand;
 import dev.skein.cli.daemon.DaemonCommand;
 import dev.skein.cli.dev.DevCluster.Layout;
+import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Table;
 import dev.skein.cli.framework.ArgumentParser;
 import dev.skein.cli.framework.Arguments;
@@ -125,6 +126,8 @@ public final class DevCommands implements CommandProvider {
             var page = ports.choose(DashboardPort.USUAL, DashboardPort.USUAL + 1);
             var spec = new JsonObject();
             spec.add("Routing", ProtoJson.toJson(routing.build()));
+            // Nothing leaves this machine, which need not have WireGuard.
+            Json.set(spec, "Tunnel.Enabled", false);
             cluster.up(
                 managers, workers, layout, spec, node -> prepare(context, node, options, page));
           }

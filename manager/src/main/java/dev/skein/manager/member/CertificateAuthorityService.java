@@ -13,11 +13,15 @@ import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.manager.session.dispatch.ReportedAddress;
 import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.tunnel.admission.TunnelRules;
+import dev.skein.manager.tunnel.state.ClusterTunnel;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.RootCertificates;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.service.Defaults;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.proto.v1.CertificateAuthorityGrpc;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.GetRootCertificateRequest;
 import dev.skein.proto.v1.GetRootCertificateResponse;
 import dev.skein.proto.v1.IssueCertificateRequest;
@@ -29,6 +33,7 @@ import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
+import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
@@ -133,7 +138,7 @@ public final class CertificateAuthorityService
       throws StatusException, InterruptedException {
     var cluster = cluster(state);
     var role = roleOf(cluster, request.getToken());
-    var harmless = request.getOnlyRaftPortClosed() && cluster.getSpec().getTunnel().getEnabled();
+    var harmless = request.getOnlyRaftPortClosed() && ClusterTunnel.isRequired(state);
     if (role == NodeRole.NODE_ROLE_MANAGER && !request.getManagerProblem().isEmpty() && !harmless) {
       throw Rejection.precondition("this node can't be a manager: %s", request.getManagerProblem());
     }
@@ -175,6 +180,9 @@ public final class CertificateAuthorityService
                     .setState(NodeState.NODE_STATE_UNKNOWN)
                     .setAddr(addr)
                     .setSince(Times.timestamp(now)))
+            .setTunnelUntested(
+                tunnelPort(cluster) != 0
+                    && FeatureLevels.level(cluster) >= Feature.FEATURE_SAFE_DEFAULTS_VALUE)
             .setRole(role);
     return sign(cluster, node, request.getCsr(), state.node(known.getId()) == null);
   }
@@ -268,10 +276,17 @@ public final class CertificateAuthorityService
         .setNodeId(node.getId())
         .setCertificate(certificate)
         .setIndex(index)
+        .setTunnelPort(tunnelPort(cluster))
         .setRole(node.getRole())
         .setTrustRoot(RootCertificates.trusted(cluster))
         .setUnlockKey(node.getRole() == NodeRole.NODE_ROLE_MANAGER ? cluster.getUnlockKey() : "")
         .build();
+  }
+
+  private static int tunnelPort(Cluster cluster) {
+    return cluster.getTunnelPhase() == TunnelPhase.TUNNEL_PHASE_ON
+        ? Tunnels.port(cluster.getSpec().getTunnel())
+        : 0;
   }
 
   /// Always compares both tokens, so that timing reveals nothing.

@@ -4,6 +4,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.access.owner.OwnerRecords;
 import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.manager.stack.state.NameAuthors;
+import dev.skein.manager.tunnel.state.AutomaticEncryption;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
@@ -82,6 +83,7 @@ public final class Migration {
   private static Cluster raise(ClusterState state, Cluster cluster, int level, Instant now) {
     var old = FeatureLevels.level(cluster);
     var raised = cluster.toBuilder().setFeatureLevel(level);
+    raised.setEncryptionUndecided(AutomaticEncryption.isUndecidedAt(level, cluster));
     if (old < OWNERS) {
       raised.setOwnersPending(true);
     }

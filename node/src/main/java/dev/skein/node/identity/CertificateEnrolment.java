@@ -26,6 +26,11 @@ public final class CertificateEnrolment {
 
   private CertificateEnrolment() {}
 
+  /// A manager's answer.
+  ///
+  /// @param tunnelPort the UDP port of the tunnel between nodes; 0 unless encryption is on
+  public record Issued(NodeIdentity identity, int tunnelPort) {}
+
   /// Asks a manager for this node's first certificate.
   ///
   /// The first connection trusts no one: it only fetches the root certificate, which must match the
@@ -38,7 +43,7 @@ public final class CertificateEnrolment {
   /// @param connect makes the channel of each connection
   /// @throws io.grpc.StatusRuntimeException if the manager is unreachable or refuses
   /// @throws IllegalArgumentException if the manager and the token belong to different clusters
-  public static NodeIdentity join(
+  public static Issued join(
       String manager,
       JoinToken token,
       KeyPair keys,
@@ -67,7 +72,10 @@ public final class CertificateEnrolment {
   public static NodeIdentity renew(Channel manager, NodeIdentity present) {
     var renewed =
         issue(
-            manager, CertificateRequest.newKeyPair(), IssueCertificateRequest.getDefaultInstance());
+                manager,
+                CertificateRequest.newKeyPair(),
+                IssueCertificateRequest.getDefaultInstance())
+            .identity();
     var issuedFor = renewed.subject().nodeId();
     // A leader before 0.9.0 takes a renewal that a demoted manager forwards for that manager's own.
     if (!issuedFor.equals(present.subject().nodeId())) {
@@ -93,14 +101,15 @@ public final class CertificateEnrolment {
     return told.lines().findFirst().orElse(told);
   }
 
-  private static NodeIdentity issue(
-      Channel channel, KeyPair keys, IssueCertificateRequest request) {
+  private static Issued issue(Channel channel, KeyPair keys, IssueCertificateRequest request) {
     var answer =
         CertificateAuthorityGrpc.newBlockingStub(channel)
             .withDeadlineAfter(CALL_SECONDS, TimeUnit.SECONDS)
             .issueCertificate(request.toBuilder().setCsr(CertificateRequest.create(keys)).build());
-    return NodeIdentity.parse(keys.getPrivate(), answer.getCertificate(), answer.getTrustRoot())
-        .withUnlockKey(UnlockKey.of(answer.getUnlockKey()));
+    var identity =
+        NodeIdentity.parse(keys.getPrivate(), answer.getCertificate(), answer.getTrustRoot())
+            .withUnlockKey(UnlockKey.of(answer.getUnlockKey()));
+    return new Issued(identity, answer.getTunnelPort());
   }
 
   private static GetRootCertificateResponse rootOf(ManagedChannel trustingNobody) {

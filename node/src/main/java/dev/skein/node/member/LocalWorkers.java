@@ -9,7 +9,7 @@ import dev.skein.node.process.SystemClock;
 import dev.skein.node.upgrade.UpgradeInstaller;
 import dev.skein.overlay.StartupDns;
 import dev.skein.overlay.tunnel.Tunnel;
-import dev.skein.overlay.tunnel.TunnelTrial;
+import dev.skein.overlay.tunnel.TunnelCapability;
 import dev.skein.overlay.wiring.KernelSupport;
 import dev.skein.overlay.wiring.Underlay;
 import dev.skein.proto.v1.NodeDescription;
@@ -75,7 +75,7 @@ public final class LocalWorkers {
     var own = InetAddress.ofLiteral(address);
     var node = Underlay.of("trial", own, own, false);
     return description().toBuilder()
-        .addCapabilities(TunnelTrial.of(KernelSupport.of(node, wireGuard).tunnel(node)))
+        .addCapabilities(TunnelCapability.of(KernelSupport.of(node, wireGuard).tunnel(node)))
         .build();
   }
 

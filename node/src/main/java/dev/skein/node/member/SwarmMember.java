@@ -217,6 +217,10 @@ public final class SwarmMember implements AutoCloseable {
     return objection == null ? null : objection + "; renewing";
   }
 
+  public Tunnel tunnel() {
+    return tunnel;
+  }
+
   /// Puts the tunnel that this node last knew into effect. Call it before anything listens.
   public void restoreTunnel() throws IOException {
     tunnel.restore();

@@ -5,20 +5,16 @@ import static dev.skein.node.support.Findings.skipped;
 import static dev.skein.node.support.Findings.some;
 import static dev.skein.node.support.Findings.warning;
 
-import dev.skein.common.net.NumericAddress;
-import dev.skein.common.net.PublicAddresses;
 import dev.skein.common.time.Times;
 import dev.skein.manager.image.query.ImageProblems;
 import dev.skein.manager.network.HostNetworks;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.service.query.ServiceExplanation;
-import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.Problem;
@@ -34,7 +30,6 @@ import java.util.List;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /// Reports the cluster's problems, and gives advice on what is no problem yet, such as a cluster
 /// without a schedule for backups. Pure.
@@ -69,7 +64,6 @@ final class ClusterChecks {
       findings.add(ok("routes", "nodes serve them, and no certificate is missing or overdue"));
     }
     findings.addAll(volumes(state, now));
-    findings.addAll(encryption(state));
     findings.addAll(subnets(state));
     if (cluster.hasRootRotation()) {
       findings.add(
@@ -113,28 +107,6 @@ final class ClusterChecks {
         : warning("backup", seen + advice);
   }
 
-  private static List<Finding> encryption(ClusterState state) {
-    var exposed =
-        state.nodes().values().stream()
-            .flatMap(node ->
-                Stream.of(
-                    NodeStates.outerAddress(node),
-                    node.getStatus().getAddr(),
-                    node.getDescription().getDataPathAddr()))
-            .distinct()
-            .filter(ClusterChecks::isPublic)
-            .toList();
-    if (ClusterTunnel.settings(state).getEnabled()
-        || state.nodes().size() < 2
-        || exposed.isEmpty()) {
-      return List.of();
-    }
-    var detail =
-        "the nodes talk over public addresses (%s), and the traffic of routes and published ports crosses them in plain text. Run \"skein swarm update --encrypt\"."
-            .formatted(some(exposed, NAMES_MAX));
-    return List.of(warning("encryption", detail).toBuilder().setAdvisory(true).build());
-  }
-
   private static List<Finding> subnets(ClusterState state) {
     var hosts = new HostNetworks(state);
     var findings = new ArrayList<Finding>();
@@ -148,10 +120,6 @@ final class ClusterChecks {
       }
     }
     return findings.stream().limit(NAMES_MAX).toList();
-  }
-
-  private static boolean isPublic(String text) {
-    return NumericAddress.parse(text).filter(PublicAddresses::contain).isPresent();
   }
 
   static Finding images(ClusterState state) {

@@ -13,7 +13,6 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.auth.NodeSubject;
 import dev.skein.manager.tunnel.admission.TunnelRules;
 import dev.skein.model.service.Defaults;
-import dev.skein.model.tunnel.Tunnels;
 import dev.skein.node.address.DataPathRules;
 import dev.skein.node.address.NodeAddresses;
 import dev.skein.node.certificate.SelfIssuer;
@@ -24,17 +23,20 @@ import dev.skein.node.member.LocalWorkers;
 import dev.skein.node.member.SurvivingNodes;
 import dev.skein.node.member.SwarmMember;
 import dev.skein.node.process.SystemClock;
+import dev.skein.overlay.tunnel.TunnelCapability;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.ManagerStatus;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
+import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRecord;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeSpec;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
 import dev.skein.proto.v1.RestoreRequest;
+import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.proto.v1.TunnelSettings;
 import dev.skein.state.ClusterBackup;
 import dev.skein.state.ClusterStore;
@@ -73,8 +75,11 @@ public record SwarmFounder(
     var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
     var dataAddress = DataPathRules.address(request.getDataPathAddr());
     var settings = DataPathRules.of(request, hostNetworks());
-    requireUsable(addresses, request.getSpec().getTunnel().getEnabled());
-    requireTunnel(addresses, request.getSpec().getTunnel(), settings.getDataPathPort());
+    var description = workers.description(addresses.advertiseHost());
+    var encryption =
+        FirstEncryption.ofNew(request.getSpec().getTunnel(), description, TunnelCapability::isFree);
+    requireUsable(addresses, encryption.phase() != TunnelPhase.TUNNEL_PHASE_OFF);
+    requireValid(encryption.settings(), settings.getDataPathPort());
     var now = SystemClock.WALL.instant();
     var root = RootAuthority.create(now, random);
     if (request.getSpec().getEncryptionConfig().getAutoLockManagers()) {
@@ -83,7 +88,8 @@ public record SwarmFounder(
     var cluster =
         settings
             .setId(new IdSource(random).next())
-            .setSpec(request.getSpec())
+            .setSpec(request.getSpec().toBuilder().setTunnel(encryption.settings()))
+            .setTunnelPhase(encryption.phase())
             .setRootCa(root)
             .build();
     var identity = firstIdentity(cluster, now);
@@ -93,7 +99,7 @@ public record SwarmFounder(
         identity,
         founded -> {
           founded.manager().startFirst();
-          var node = self(record, identity, request.getAvailability());
+          var node = self(record, identity, request.getAvailability(), description);
           var first = Bootstrap.create(cluster, root, node, now, random);
           FirstChange.commit(
               storeOf(founded),
@@ -112,9 +118,14 @@ public record SwarmFounder(
     var dataAddress = DataPathRules.address(request.getDataPathAddr());
     var now = SystemClock.WALL.instant();
     var backup = RestoredState.migrated(stored, now);
-    var cluster = RestoredState.cluster(backup, request, now, random);
-    requireUsable(addresses, cluster.getSpec().getTunnel().getEnabled());
-    requireTunnel(addresses, cluster.getSpec().getTunnel(), cluster.getDataPathPort());
+    var description = workers.description(addresses.advertiseHost());
+    var cluster =
+        FirstEncryption.restored(
+            RestoredState.cluster(backup, request, now, random),
+            request.getDropNodes() || backup.state().nodes().size() == 1,
+            description,
+            TunnelCapability::isFree);
+    requireUsable(addresses, cluster.getTunnelPhase() != TunnelPhase.TUNNEL_PHASE_OFF);
     var identity = firstIdentity(cluster, now);
     if (!asked.getDropNodes()) {
       // The old managers know only the backup's root.
@@ -124,7 +135,10 @@ public record SwarmFounder(
     var record = firstRecord(cluster, identity, addresses, dataAddress);
     var state =
         RestoredState.of(
-            backup, request, cluster, self(record, identity, request.getAvailability()));
+            backup,
+            request,
+            cluster,
+            self(record, identity, request.getAvailability(), description));
     return establish(
         record,
         identity,
@@ -194,12 +208,7 @@ public record SwarmFounder(
     }
   }
 
-  private void requireTunnel(NodeAddresses addresses, TunnelSettings tunnel, int dataPathPort) {
-    var lack =
-        tunnel.getEnabled() ? Tunnels.lack(workers.description(addresses.advertiseHost())) : null;
-    if (lack != null) {
-      throw new ApiException(400, "this node can't encrypt the traffic between nodes: " + lack);
-    }
+  private static void requireValid(TunnelSettings tunnel, int dataPathPort) {
     try {
       TunnelRules.check(tunnel, dataPathPort);
     } catch (Rejection e) {
@@ -207,7 +216,11 @@ public record SwarmFounder(
     }
   }
 
-  private Node self(NodeRecord record, NodeIdentity identity, NodeAvailability availability) {
+  private Node self(
+      NodeRecord record,
+      NodeIdentity identity,
+      NodeAvailability availability,
+      NodeDescription description) {
     var addresses = NodeAddresses.of(record);
     return Node.newBuilder()
         .setId(record.getNodeId())
@@ -219,7 +232,7 @@ public record SwarmFounder(
                     availability == NodeAvailability.NODE_AVAILABILITY_UNSPECIFIED
                         ? NodeAvailability.NODE_AVAILABILITY_ACTIVE
                         : availability))
-        .setDescription(workers.description())
+        .setDescription(description)
         .setStatus(
             NodeStatus.newBuilder()
                 .setState(NodeState.NODE_STATE_UNKNOWN)
@@ -320,7 +333,12 @@ public record SwarmFounder(
       OfflineRaftState.forceNewCluster(
           files.raft(), alone.manager().raftMember(), files.readKeyring(random));
       alone.manager().startAgain();
-      var self = self(changed, identity, request.getAvailability());
+      var self =
+          self(
+              changed,
+              identity,
+              request.getAvailability(),
+              workers.description(addresses.advertiseHost()));
       FirstChange.commit(
           storeOf(alone),
           state -> {

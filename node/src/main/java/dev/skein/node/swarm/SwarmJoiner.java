@@ -51,10 +51,45 @@ public record SwarmJoiner(
 
   private static final long RETRY_MS = 500;
 
+  /// With the other two waits, this stays below the minute that clients wait for a response.
+  private static final Duration TUNNEL_WAIT = Duration.ofSeconds(30);
+
+  private static final Duration TUNNEL_POLL = Duration.ofMillis(50);
+
   /// The result of a join.
   ///
   /// @param late why the node is not a manager yet, though it may still become one; else empty
-  public record Joined(SwarmMember member, String late) {}
+  /// @param tunnelPort the UDP port of the tunnel between nodes; 0 unless encryption is on
+  public record Joined(SwarmMember member, String late, int tunnelPort) {
+
+    /// Waits until the started member exchanges encrypted packets with a manager, if it must.
+    ///
+    /// @throws ApiException if that takes too long; the node goes on trying
+    public void awaitTunnel() {
+      var tunnel = member.tunnel();
+      if (tunnelPort == 0
+          || Wait.upTo(TUNNEL_WAIT).every(TUNNEL_POLL).until(tunnel::reachesManager)) {
+        return;
+      }
+      var report = tunnel.report().orElse(null);
+      String cause;
+      if (report == null) {
+        cause = "no manager has sent it the settings for encryption; see \"skein doctor\"";
+      } else if (!report.getError().isEmpty()) {
+        cause = report.getError();
+      } else {
+        cause =
+            "no manager answers on %1$d/udp; allow %1$d/udp between this node and the managers in every firewall"
+                .formatted(tunnelPort);
+      }
+      throw new ApiException(
+          503,
+          ("this node has joined, but gets no tasks, because it can't encrypt its traffic after %d"
+                  + " s: %s. It becomes ready automatically once that is fixed. To allow plain text"
+                  + " instead, run %s on a manager")
+              .formatted(TUNNEL_WAIT.toSeconds(), cause, Tunnels.OPT_OUT));
+    }
+  }
 
   /// Joins a swarm.
   ///
@@ -94,7 +129,8 @@ public record SwarmJoiner(
       asked.setEphemeralAfter(request.getEphemeralAfter());
     }
     var remotes = request.getRemoteAddrsList().stream().map(NodeAddresses::withPort).toList();
-    var identity = enrolSoon(remotes, token, asked.build());
+    var issued = enrolSoon(remotes, token, asked.build());
+    var identity = issued.identity();
     var subject = identity.subject();
     var record =
         addresses.record().toBuilder()
@@ -111,14 +147,14 @@ public record SwarmJoiner(
       files.writeRecord(record);
       followSoon(joined);
     } catch (LateException e) {
-      return new Joined(joined, String.valueOf(e.getMessage()));
+      return new Joined(joined, String.valueOf(e.getMessage()), issued.tunnelPort());
     } catch (Exception e) {
       joined.withdraw();
       joined.close();
       files.forget();
       throw e;
     }
-    return new Joined(joined, "");
+    return new Joined(joined, "", issued.tunnelPort());
   }
 
   /// Retries while the managers are busy or electing a leader.
@@ -157,7 +193,7 @@ public record SwarmJoiner(
     }
   }
 
-  private NodeIdentity enrolSoon(
+  private CertificateEnrolment.Issued enrolSoon(
       List<String> remotes, JoinToken token, IssueCertificateRequest asked) {
     return Wait.upTo(Duration.ofSeconds(ENROL_SECONDS))
         .every(Duration.ofMillis(RETRY_MS))
@@ -166,7 +202,8 @@ public record SwarmJoiner(
             e -> e instanceof ApiException refused && refused.httpStatus() == 503);
   }
 
-  private NodeIdentity enrol(List<String> remotes, JoinToken token, IssueCertificateRequest asked) {
+  private CertificateEnrolment.Issued enrol(
+      List<String> remotes, JoinToken token, IssueCertificateRequest asked) {
     @Nullable ApiException last = null;
     for (var remote : remotes) {
       try {

@@ -106,39 +106,6 @@ class ChecksTest {
     assertThat(DoctorHostChecks.tasks(Map.of())).map(ChecksTest::result).containsExactly("ok");
   }
 
-  @ParameterizedTest
-  @CsvSource({
-    "203.0.113.2,'',false,true",
-    "2001:db8::2,'',false,true",
-    "192.168.1.2,203.0.113.2,false,true",
-    "203.0.113.2,'',true,false",
-    "172.31.0.2,'',false,false",
-    "100.64.0.2,'',false,false",
-    "fd00::2,'',false,false"
-  })
-  void plainTextOverPublicAddressesIsAWarningThatFailsNoStrictRun(
-      String address, String seen, boolean encrypted, boolean warns) {
-    var cluster = Cluster.newBuilder().setId("c");
-    cluster.getSpecBuilder().getTunnelBuilder().setEnabled(encrypted);
-    var near = Node.newBuilder().setId("a");
-    near.getStatusBuilder().setAddr("10.0.0.1");
-    var far = Node.newBuilder().setId("b");
-    far.getStatusBuilder().setAddr(address).setSeenAddr(seen);
-    var creation =
-        ChangeSets.of(
-            NOW,
-            ChangeSets.create(cluster.build()),
-            ChangeSets.create(near.build()),
-            ChangeSets.create(far.build()));
-    var state = ClusterState.empty().apply(1, List.of(creation)).state();
-    assertThat(ClusterChecks.of(state, List.of(), NOW))
-        .filteredOn(finding -> finding.getCheck().equals("encryption"))
-        .map(finding -> SanitizedReport.printable("", finding))
-        .hasSize(warns ? 1 : 0)
-        .allMatch(finding -> result(finding).equals("warning") && finding.getAdvisory())
-        .allMatch(finding -> finding.getDetail().contains("skein swarm update --encrypt"));
-  }
-
   @Test
   void aNetworkThatHidesANodesNetworkIsNamed() {
     var node = Node.newBuilder().setId("a");

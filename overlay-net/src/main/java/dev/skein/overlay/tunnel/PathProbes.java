@@ -2,6 +2,7 @@ package dev.skein.overlay.tunnel;
 
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Threads;
+import dev.skein.model.tunnel.Tunnels;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.Inet4Address;
@@ -17,8 +18,7 @@ import java.util.function.ToIntFunction;
 /// both directions without ICMP. Thread-safe.
 final class PathProbes implements Closeable {
 
-  /// Above the ephemeral ports.
-  static final int PORT = 61_053;
+  static final int PORT = Tunnels.PROBE_PORT;
 
   private static final byte PROBE = 1;
   private static final byte ANSWER = 2;

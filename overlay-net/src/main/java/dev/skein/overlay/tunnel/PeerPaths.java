@@ -210,6 +210,12 @@ final class PeerPaths implements Closeable {
     probed().forEach(entry -> probes.announceNewKey(entry.probed.orElseThrow()));
   }
 
+  /// Whether a handshake with a manager has succeeded.
+  boolean reachesManager() {
+    return entries.values().stream()
+        .anyMatch(entry -> entry.peer.getManager() && entry.path.isReached());
+  }
+
   /// Whether a peer has announced a key that it does not use yet.
   boolean awaitsKey() {
     return entries.values().stream()

@@ -15,6 +15,7 @@ import dev.skein.overlay.wiring.Underlay;
 import dev.skein.overlay.wiring.WireGuardKey;
 import dev.skein.proto.v1.NodeTunnel;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.proto.v1.TunnelUpdate;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -86,6 +87,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   private volatile Runnable listener = () -> {};
   private volatile @Nullable WireGuardKey ownKey;
   private volatile long hurryUntil;
+  private volatile boolean reachesManager;
   private volatile boolean closed;
 
   /// Guards the routes, the rules and the file, so that [#settle] never waits for WireGuard or a
@@ -198,6 +200,16 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     return Optional.ofNullable(report);
   }
 
+  /// Whether this node encrypts, and a handshake with another node that is a manager has succeeded.
+  public boolean reachesManager() {
+    return reachesManager;
+  }
+
+  /// Whether the cluster has no tunnel, not even in preparation.
+  public boolean isOff() {
+    return table.isOff();
+  }
+
   /// The UDP port that carries the traffic between nodes; 0 while that is in plain text.
   public int port() {
     var now = table;
@@ -283,6 +295,8 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     ownKey = keys.present();
     Optional.ofNullable(paths).ifPresent(all -> all.describe(next, wanted, now));
     publish(next.setError(error()).build());
+    reachesManager =
+        next.getPhase() == TunnelPhase.TUNNEL_PHASE_ON && paths != null && paths.reachesManager();
     return now - hurryUntil < 0 && paths != null && paths.awaitsKey() ? HURRY.toNanos() : idleNanos;
   }
 

@@ -16,6 +16,12 @@ public final class Tunnels {
   /// Begins the name of each node's WireGuard link.
   public static final String LINK_PREFIX = "skw";
 
+  /// Where daemons probe each other inside the tunnel. It is above the ephemeral ports.
+  public static final int PROBE_PORT = 61_053;
+
+  /// The command that lets nodes communicate in plain text, in quotes.
+  public static final String OPT_OUT = "\"skein swarm update --encrypt=false\"";
+
   private Tunnels() {}
 
   /// The UDP port of every node.

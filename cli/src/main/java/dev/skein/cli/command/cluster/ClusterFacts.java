@@ -9,6 +9,7 @@ import dev.skein.model.tunnel.Tunnels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
+import dev.skein.proto.v1.NodeTunnel;
 import dev.skein.proto.v1.Reachability;
 import dev.skein.proto.v1.TunnelPhase;
 import java.io.IOException;
@@ -55,14 +56,15 @@ record ClusterFacts(Cluster cluster, List<Node> nodes) {
   /// Returns what a node still lacks; empty once it works.
   String awaited(Node node) {
     var lack = Networks.lack(node.getDescription(), RuntimeKind.CONTAINER.id());
-    var tunnel = node.getDescription().getTunnel();
+    // An upgraded cluster may prepare a tunnel that no node needs yet.
+    var tunnel = encrypts() ? node.getDescription().getTunnel() : NodeTunnel.getDefaultInstance();
     var peers =
         tunnel.getUnreachedNodeIdsList().stream()
             .map(id -> node(id).map(ClusterFacts::hostname).orElse(id));
     if (!tunnel.getError().isEmpty() && tunnel.getPhase() != TunnelPhase.TUNNEL_PHASE_ON) {
       // This comes first, because it causes the other lacks.
       return "encryption: " + tunnel.getError();
-    } else if (!NodeStates.isReady(node)) {
+    } else if (!NodeStates.isReady(node) && tunnel.getUnreachedNodeIdsCount() == 0) {
       return "its connection to a manager";
     } else if (lack != null) {
       return "containers: " + lack;

@@ -5,6 +5,7 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.progress.Poller;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.TunnelPhase;
@@ -51,6 +52,18 @@ final class EncryptionWait {
       err.println("The traffic between nodes is not encrypted yet.");
     }
     return poller.hasTimedOut() ? ExitCode.FAILURE : ExitCode.UNKNOWN;
+  }
+
+  /// Says why no other machine can join, if the swarm is to encrypt and does not yet.
+  static void explainRefusedJoins(CommandContext context, EngineClient client) throws IOException {
+    var cluster = client.get("/swarm", Cluster.getDefaultInstance());
+    if (cluster.getSpec().getTunnel().getEnabled()
+        && cluster.getTunnelPhase() != TunnelPhase.TUNNEL_PHASE_ON) {
+      var err = context.err();
+      err.println("Other machines can join once encryption is on; 'skein info' shows its status.");
+      cluster.getTunnelWaitsList().forEach(each -> err.println("  " + each));
+      err.println("To allow plain text instead, run " + Tunnels.OPT_OUT + ".\n");
+    }
   }
 
   private static void warnOfDownNodes(CommandContext context, EngineClient client)

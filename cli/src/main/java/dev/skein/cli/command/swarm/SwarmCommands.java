@@ -147,7 +147,7 @@ public final class SwarmCommands {
             SNAPSHOT_INTERVAL.byDefault("10000"),
             STRATEGY.byDefault("spread"),
             SwarmUnlockCommands.AUTOLOCK,
-            ENCRYPT,
+            ENCRYPT.byDefault("true"),
             ENCRYPT_PORT,
             TASK_FIREWALL,
             IMAGE_RETENTION,
@@ -195,7 +195,7 @@ public final class SwarmCommands {
     if (again) {
       TokenCommands.printRestored(context, client);
     }
-    return arguments.is("encrypt")
+    return arguments.has("encrypt") && arguments.is("encrypt")
         ? EncryptionWait.follow(context, client, true)
         : ExitCode.SUCCESS;
   }
@@ -367,6 +367,8 @@ public final class SwarmCommands {
           "This swarm is a local cluster. Run the command on this machine, with SKEIN_HOST set to"
               + " the\n"
               + "socket of a daemon that is in no swarm.\n");
+    } else {
+      EncryptionWait.explainRefusedJoins(context, client);
     }
   }
 
@@ -441,7 +443,7 @@ public final class SwarmCommands {
             "skein swarm update --task-history-limit 3 --dispatcher-heartbeat 2s",
             "skein swarm update --placement-strategy binpack",
             "skein swarm update --autopilot",
-            "skein swarm update --encrypt",
+            "skein swarm update --encrypt=false",
             "skein swarm update --image-retention 10",
             "skein swarm update --floating-address 192.168.1.50",
             "skein swarm update --log-keep-for 30d --log-forward tls://logs.example.com:6514",

@@ -5,6 +5,7 @@ import dev.skein.manager.node.state.BadLinks;
 import dev.skein.manager.node.state.SickNodes;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.tunnel.state.TunnelProgress;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.proto.v1.Condition;
@@ -111,8 +112,9 @@ public final class ConditionProblems {
   }
 
   private static boolean tunnelReports(ClusterState state, Node one, Node other) {
-    return TunnelProgress.unreached(state, one).contains(other)
-        || TunnelProgress.unreached(state, other).contains(one);
+    return ClusterTunnel.isRequired(state)
+        && (TunnelProgress.unreached(state, one).contains(other)
+            || TunnelProgress.unreached(state, other).contains(one));
   }
 
   private static Problem link(Node node, String verb, List<Node> peers, Condition condition) {

@@ -70,7 +70,7 @@ final class NodeStatusWriter {
 
   /// Returns the node as it should be, or null if the log already has that version.
   private @Nullable Node wanted(ClusterState state, NodeLiveness entry, Node node, Instant now) {
-    var status = entry.isDecided ? decidedStatus(entry, node, now) : node.getStatus();
+    var status = entry.isDecided ? decidedStatus(state, entry, node, now) : node.getStatus();
     if (entry.heardAt != null) {
       status = status.toBuilder().clearAwaitedSince().build();
     } else if (entry.awaitedSince != null) {
@@ -98,11 +98,14 @@ final class NodeStatusWriter {
     if (entry.isDecided && entry.state == NodeState.NODE_STATE_READY) {
       wanted.clearCertificateRenewedFrom();
     }
+    if (status.getState() == NodeState.NODE_STATE_READY) {
+      wanted.clearTunnelUntested();
+    }
     var built = PeerAddressConflicts.admitted(state, node, wanted.build(), now);
     return built.equals(node) ? null : built;
   }
 
-  private NodeStatus decidedStatus(NodeLiveness entry, Node node, Instant now) {
+  private NodeStatus decidedStatus(ClusterState state, NodeLiveness entry, Node node, Instant now) {
     var status = node.getStatus();
     var next =
         NodeStatus.newBuilder(status)
@@ -111,7 +114,7 @@ final class NodeStatusWriter {
             .setMessageCode(entry.code)
             .setShuttingDown(entry.shuttingDown && entry.state != NodeState.NODE_STATE_DOWN);
     next.setHostAnswers(entry.state == NodeState.NODE_STATE_DOWN && hosts.answers(node.getId()));
-    if (awaitsTunnel(entry, node)) {
+    if (awaitsTunnel(state, entry, node)) {
       next.setState(NodeState.NODE_STATE_UNKNOWN)
           .setMessage("the node does not encrypt its traffic yet");
     }
@@ -137,12 +140,19 @@ final class NodeStatusWriter {
   }
 
   /// A node that joins an encrypted cluster, or returns to it, is ready for tasks once it encrypts.
-  private boolean awaitsTunnel(NodeLiveness entry, Node node) {
-    var description = Objects.requireNonNullElse(entry.description, node.getDescription());
+  /// A new node must also have measured a path, so that it gets no tasks behind a closed port.
+  private boolean awaitsTunnel(ClusterState state, NodeLiveness entry, Node node) {
+    var tunnel = Objects.requireNonNullElse(entry.description, node.getDescription()).getTunnel();
+    var unanswered =
+        node.getTunnelUntested() && tunnel.getMtu() == 0 && hasOtherManager(state, node);
     return tunnelPhase == TunnelPhase.TUNNEL_PHASE_ON
         && entry.state == NodeState.NODE_STATE_READY
         && !NodeStates.isReady(node)
-        && description.getTunnel().getPhase() != tunnelPhase;
+        && (tunnel.getPhase() != tunnelPhase || unanswered);
+  }
+
+  private static boolean hasOtherManager(ClusterState state, Node node) {
+    return state.managers().stream().anyMatch(other -> !other.getId().equals(node.getId()));
   }
 
   /// Handles a write's outcome. Returns false if the proposal is not one of these writes.

@@ -88,11 +88,24 @@ public final class TunnelRules {
     }
   }
 
-  /// Checks that a joining node can encrypt, and has an address of its own.
+  /// Checks that a joining node can encrypt, has an address of its own, and would exchange no plain
+  /// text with another machine.
   public static void checkJoin(ClusterState state, String nodeId, IssueCertificateRequest request)
       throws Rejection {
-    if (!ClusterTunnel.settings(state).getEnabled()) {
+    if (!ClusterTunnel.settings(state).getEnabled()
+        || (!ClusterTunnel.isRequired(state)
+            && ClusterTunnel.isOnOneMachine(state, request.getAddr()))) {
       return;
+    }
+    if (ClusterTunnel.phase(state) != TunnelPhase.TUNNEL_PHASE_ON) {
+      throw precondition(
+          "no other machine can join until the swarm encrypts the traffic between its nodes:%s\n"
+              + "Fix that, and join again once \"skein info\" on a manager shows \"Encryption:"
+              + " on\". To allow plain text instead, run %s there",
+          TunnelProgress.waits(state).stream()
+              .map(wait -> "\n  " + wait)
+              .collect(Collectors.joining()),
+          Tunnels.OPT_OUT);
     }
     var refusal =
         ClusterTunnel.refusal(

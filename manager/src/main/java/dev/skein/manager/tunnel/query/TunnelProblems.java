@@ -4,8 +4,10 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.tunnel.state.AutomaticEncryption;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.tunnel.state.TunnelProgress;
+import dev.skein.model.tunnel.Tunnels;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Problem;
@@ -20,10 +22,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/// Finds the nodes that can't encrypt, or don't reach their peers through the tunnel. Pure.
+/// Finds the nodes that can't encrypt or don't reach their peers through the tunnel, and what keeps
+/// an upgraded cluster from encrypting. Pure.
 public final class TunnelProblems {
   /// The time that nodes get to connect, after they have come or the phase has changed.
   private static final Duration SETTLING = Duration.ofSeconds(20);
+
+  private static final int REASONS_SHOWN = 3;
 
   private TunnelProblems() {}
 
@@ -31,8 +36,11 @@ public final class TunnelProblems {
     var state = seen.state();
     var cluster = state.clusterOrEmpty();
     var settledAt = seen.now().minus(SETTLING);
-    if (cluster.getTunnelPhase() == TunnelPhase.TUNNEL_PHASE_OFF
-        || Times.instant(cluster.getTunnelSince()).isAfter(settledAt)) {
+    var isSettled = !Times.instant(cluster.getTunnelSince()).isAfter(settledAt);
+    if (AutomaticEncryption.isWanted(state)) {
+      return undecided(state, isSettled);
+    }
+    if (cluster.getTunnelPhase() == TunnelPhase.TUNNEL_PHASE_OFF || !isSettled) {
       return List.of();
     }
     var problems = new ArrayList<Problem>();
@@ -48,13 +56,40 @@ public final class TunnelProblems {
         working.put(node.getId(), node);
       } else {
         var cause = "Node %s does not encrypt: %s.".formatted(NodeNames.of(node), fault);
-        var repair = "Run \"skein doctor\" there.";
+        var repair =
+            ClusterTunnel.phase(state) == TunnelPhase.TUNNEL_PHASE_ON
+                ? "Run \"skein doctor\" there."
+                : "Run \"skein doctor\" there. If the port is in use, choose another with \"skein"
+                    + " swarm update --encrypt-port PORT\".";
         problems.add(
             problem(state, ProblemType.PROBLEM_TYPE_ENCRYPTION_FAILING, node, cause, repair));
       }
     }
     problems.addAll(unreached(state, working));
     return problems;
+  }
+
+  private static List<Problem> undecided(ClusterState state, boolean isSettled) {
+    var reasons = AutomaticEncryption.risks(state);
+    if (reasons.isEmpty() && isSettled) {
+      reasons = AutomaticEncryption.waits(state);
+    }
+    if (reasons.isEmpty()) {
+      return List.of();
+    }
+    var cause =
+        "Traffic between nodes is unencrypted, and Skein can't safely switch encryption on: %s%s."
+            .formatted(
+                String.join("; ", reasons.stream().limit(REASONS_SHOWN).toList()),
+                reasons.size() > REASONS_SHOWN
+                    ? "; and %d more".formatted(reasons.size() - REASONS_SHOWN)
+                    : "");
+    var repair =
+        "Fix that, and encryption switches on automatically. Or choose: \"skein swarm update --encrypt\" accepts the effects, and %s keeps plain text."
+            .formatted(Tunnels.OPT_OUT);
+    var name = state.clusterOrEmpty().getSpec().getName();
+    var type = ProblemType.PROBLEM_TYPE_ENCRYPTION_UNDECIDED;
+    return List.of(Problems.degraded(type, "cluster", name, cause, repair).build());
   }
 
   /// Each broken link counts once, for the end that has more of them: one closed firewall is one

@@ -1,5 +1,6 @@
 package dev.skein.manager.tunnel.state;
 
+import dev.skein.common.net.NumericAddress;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.model.network.Ports;
 import dev.skein.model.node.NodeStates;
@@ -11,7 +12,9 @@ import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.proto.v1.TunnelSettings;
 import dev.skein.state.ClusterState;
+import java.net.InetAddress;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Reads the tunnel's settings and members from the state. Pure.
@@ -44,11 +47,37 @@ public final class ClusterTunnel {
         .formatted(NodeNames.of(owner), address);
   }
 
+  /// Whether every node must take part in the tunnel. A cluster whose founder can't encrypt has the
+  /// setting, but not yet the tunnel.
+  public static boolean isRequired(ClusterState state) {
+    return settings(state).getEnabled() && phase(state) != TunnelPhase.TUNNEL_PHASE_OFF;
+  }
+
+  /// Whether all nodes, and any further addresses, are on one machine.
+  public static boolean isOnOneMachine(ClusterState state, String... further) {
+    var addresses = state.nodes().values().stream().map(node -> node.getStatus().getAddr());
+    return Stream.concat(addresses, Stream.of(further))
+            .map(address -> isLoopback(address) ? "loopback" : address)
+            .distinct()
+            .count()
+        <= 1;
+  }
+
+  /// Whether all nodes have loopback addresses, as in a local cluster.
+  public static boolean isLocal(ClusterState state) {
+    return state.nodes().values().stream().allMatch(node -> isLoopback(node.getStatus().getAddr()));
+  }
+
+  private static boolean isLoopback(String address) {
+    return NumericAddress.parse(address).filter(InetAddress::isLoopbackAddress).isPresent();
+  }
+
   /// Why the cluster refuses a node with this description; null if it does not.
   public static @Nullable String refusal(ClusterState state, NodeDescription node) {
-    var lack = settings(state).getEnabled() ? Tunnels.lack(node) : null;
+    var lack = isRequired(state) ? Tunnels.lack(node) : null;
     return lack == null
         ? null
-        : "the swarm encrypts the traffic between its nodes, and this node can't: " + lack;
+        : "the swarm encrypts the traffic between its nodes, and this node can't: %s; to allow plain text instead, run %s on a manager"
+            .formatted(lack, Tunnels.OPT_OUT);
   }
 }

@@ -51,7 +51,7 @@ public final class TunnelProgress {
         faults.put(node.getId(), "it has not applied the setting yet");
       }
     }
-    if (phase != TunnelPhase.TUNNEL_PHASE_OFF) {
+    if (phase != TunnelPhase.TUNNEL_PHASE_OFF || ClusterTunnel.settings(state).getEnabled()) {
       faults.putAll(obstacles(state));
     }
     return faults;

@@ -45,7 +45,7 @@ final class LifecycleThread {
   }
 
   /// Runs a user's request, waits for it, and words its failure for the API.
-  String call(Callable<String> step) throws InterruptedException {
+  <T> T call(Callable<T> step) throws InterruptedException {
     try {
       return thread.submit(step).get();
     } catch (ExecutionException e) {

@@ -71,7 +71,6 @@ final class MonthCluster {
 
   static TestLab createLab(Path launcher) throws IOException {
     var swarm = new JsonObject();
-    Json.set(swarm, "Tunnel.Enabled", true);
     Json.set(swarm, "Orchestration.Autopilot", true);
     var plan = TestLab.Plan.of(Placement.MANAGERS, 3).withContainers().withSwarm(swarm);
     return TestLab.create(launcher, plan, "2G");

@@ -91,8 +91,8 @@ final class FaultScene implements AutoCloseable {
   }
 
   void deploy(boolean encrypted) throws Exception {
-    if (encrypted) {
-      assertThat(lab.skein("swarm update --encrypt")).contains("is on");
+    if (!encrypted) {
+      assertThat(lab.skein("swarm update --encrypt=false")).contains("is off");
     }
     lab.skein("network create -d overlay inner");
     for (var service : NODES.keySet()) {

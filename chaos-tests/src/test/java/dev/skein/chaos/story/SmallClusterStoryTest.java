@@ -48,7 +48,6 @@ final class SmallClusterStoryTest {
   @BeforeAll
   static void start() throws Exception {
     lab = TestLab.create(Launcher.script(), TestLab.Plan.of(3, 2).withContainers());
-    skein("m1", "swarm update --encrypt");
     skein("m1", "node update --availability drain --label-add skein.witness=true m3");
     skein("m1", "network create -d overlay inner");
     skein("m1", "secret create key ?", Files.writeString(directory.resolve("key"), "k").toString());

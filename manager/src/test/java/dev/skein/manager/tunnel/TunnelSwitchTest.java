@@ -203,7 +203,7 @@ class TunnelSwitchTest {
   void aJoiningNodeNeedsTheCapabilityAndAnAddressThatNoLiveNodeHas() throws Rejection {
     var request = IssueCertificateRequest.newBuilder().setAddr("192.0.2.3");
     join(request);
-    set(true, 0);
+    switchOn();
     assertThatThrownBy(() -> join(request)).hasMessageContaining("too old");
     assertThatThrownBy(() -> join(request.setTunnel(UNABLE)))
         .hasMessageContaining("install wireguard-tools");

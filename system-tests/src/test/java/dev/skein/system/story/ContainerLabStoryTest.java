@@ -94,7 +94,7 @@ final class ContainerLabStoryTest {
   @ReleaseOnly(cheaper = {"PortableClientTest", "PlainArchiveTest", "ClientSystemTest"})
   final class FromALaptop extends LaptopStory {}
 
-  /// After the story that turns encryption on for the first time.
+  /// After the story that needs the encryption as `swarm init` has left it.
   @Nested
   @Order(3)
   final class NetworkMatrix extends NetworkMatrixStory {}

@@ -41,6 +41,7 @@ abstract class EncryptionStory extends ContainerLabStory {
   private static final List<String> MARKERS =
       List.of(
           "marker-route",
+          "marker-cookie",
           "marker-tcp-kernel",
           "marker-tcp-proxy",
           "marker-udp-kernel",
@@ -99,7 +100,7 @@ abstract class EncryptionStory extends ContainerLabStory {
     for (var socket : kept) {
       socket.close();
     }
-    skein("swarm update --encrypt=false");
+    skein("swarm update --encrypt");
   }
 
   private static String tasks() {
@@ -154,6 +155,8 @@ abstract class EncryptionStory extends ContainerLabStory {
                 "-sSk",
                 "-m",
                 "20",
+                "--cookie",
+                "session=marker-cookie",
                 "--noproxy",
                 "*",
                 "--resolve",
@@ -212,8 +215,16 @@ abstract class EncryptionStory extends ContainerLabStory {
   }
 
   @Test
+  @Order(0)
+  void aClusterWithoutAnyEncryptionSettingHidesEveryMarker() throws Exception {
+    awaitKernelPath();
+    assertEncrypted(capture(EncryptionStory::useAllWays));
+  }
+
+  @Test
   @Order(1)
-  void withoutEncryptionTheCaptureFindsEveryMarker() throws Exception {
+  void afterTheOptOutTheCaptureFindsEveryMarker() throws Exception {
+    assertThat(skein("swarm update --encrypt=false")).endsWith("Encryption between nodes is off.");
     awaitKernelPath();
     kept.add(connect(outside, near.address(), 8070, ANSWER_MILLIS));
     kept.add(connect(outside, near.address(), 8071, ANSWER_MILLIS));
@@ -327,7 +338,8 @@ abstract class EncryptionStory extends ContainerLabStory {
 
   @Test
   @Order(6)
-  void theCommandSwitchesEncryptionOff() throws Exception {
+  @ReleaseOnly(cheaper = "TunnelSwitchTest#onlyTheSettingLeadsBackToPlainText")
+  void theOptOutKeepsTasksAndConnections() throws Exception {
     assertThat(skein("swarm update --encrypt=false")).endsWith("Encryption between nodes is off.");
     assertThat(markersIn(capture(EncryptionStory::useAllWays))).isEqualTo(MARKERS);
     assertThat(tasks()).isEqualTo(tasks);
@@ -377,7 +389,11 @@ abstract class EncryptionStory extends ContainerLabStory {
     var token = skein("swarm join-token -q worker");
     assertThat(worker.fails(words(join + " --behind-nat", token, near.address(), near.address())))
         .contains("node m1 has the address");
-    worker.ok(words(join, token, far.address(), near.address()));
+    closeThePort();
+    assertThat(worker.fails(words(join, token, far.address(), near.address())))
+        .contains("gets no tasks", "allow 2377/udp", "--encrypt=false");
+    assertThat(skein("node ls")).containsPattern("w1 +Unknown");
+    openThePort();
     for (var socket : kept) {
       socket.close();
     }

@@ -47,12 +47,12 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
 
   private static final String BY_DEFAULT =
       """
-      assigned port of open: visitor near far member exempt
+      assigned port of open: near far member exempt
       metadata: visitor near far member exempt
       """;
   private static final String WITH_THE_FIREWALL =
       """
-      assigned port of open: visitor exempt
+      assigned port of open: exempt
       metadata: visitor exempt
       """;
 
@@ -112,7 +112,7 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
   @AfterAll
   static void stop() throws IOException {
     metadata.close();
-    skein("swarm update --encrypt=false --task-firewall=false");
+    skein("swarm update --encrypt --task-firewall=false");
   }
 
   private static void create(String name, String node, String options) {
@@ -211,15 +211,15 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
 
   @Test
   @Order(3)
-  void theSameHoldsInAnEncryptedCluster() throws Exception {
-    skein("swarm update --encrypt");
-    expect(ALWAYS + encrypted(WITH_THE_FIREWALL));
+  void theSameHoldsWithoutEncryption() throws Exception {
+    skein("swarm update --encrypt=false");
+    expect(ALWAYS + unencrypted(WITH_THE_FIREWALL));
     skein("swarm update --task-firewall=false");
-    expect(ALWAYS + encrypted(BY_DEFAULT));
+    expect(ALWAYS + unencrypted(BY_DEFAULT));
   }
 
-  /// Encryption closes all assigned ports to visitors.
-  private static String encrypted(String matrix) {
-    return matrix.replace("of open: visitor", "of open:");
+  /// Only encryption closes all assigned ports to visitors.
+  private static String unencrypted(String matrix) {
+    return matrix.replace("of open:", "of open: visitor");
   }
 }

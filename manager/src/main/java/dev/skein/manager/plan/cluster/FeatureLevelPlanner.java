@@ -4,6 +4,7 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.Plan;
 import dev.skein.manager.plan.Planner;
+import dev.skein.manager.tunnel.state.AutomaticEncryption;
 import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Node;
@@ -31,7 +32,9 @@ public record FeatureLevelPlanner(int program) implements Planner {
       var common =
           Math.min(program, managers(state).mapToInt(FeatureLevels::level).min().orElse(0));
       if (common > FeatureLevels.level(cluster)) {
-        plan.update(cluster.toBuilder().setFeatureLevel(common).build());
+        var undecided = AutomaticEncryption.isUndecidedAt(common, cluster);
+        plan.update(
+            cluster.toBuilder().setFeatureLevel(common).setEncryptionUndecided(undecided).build());
       }
     }
     return plan.build();

@@ -6,15 +6,15 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.model.cluster.FeatureLevels;
-import dev.skein.model.network.NodePorts;
 import dev.skein.model.network.Ports;
+import dev.skein.model.node.NodePorts;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.tunnel.Tunnels;
 import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Feature;
-import dev.skein.proto.v1.Mount;
+import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodePort;
 import dev.skein.proto.v1.PortConfig;
@@ -175,7 +175,7 @@ public final class AutomaticEncryption {
             .filter(ServiceStates::hasVisitors)
             .flatMap(service ->
                 service.getSpec().getTaskTemplate().getContainerSpec().getMountsList().stream())
-            .map(Mount::getSource)
+            .map(MountSpec::getSource)
             .anyMatch(path -> Mounts.DOCKER_SOCKETS.contains(path) || path.endsWith("/skein.sock"));
   }
 }

@@ -146,6 +146,24 @@ class TunnelDispatchTest {
   }
 
   @Test
+  void aNewNodeIsReadyOnlyOnceAPeerHasAnswered() {
+    var manager = world.nodeOf("n1").toBuilder();
+    manager.getManagerStatusBuilder().setAddr("10.0.0.1:2377").setRaftId("r1");
+    world.change(ChangeSets.update(manager.build()).toBuilder());
+    var joined = world.nodeOf("n2").toBuilder().setTunnelUntested(true);
+    world.change(ChangeSets.update(joined.build()).toBuilder());
+    var told = able("b", TUNNEL_PHASE_ON);
+    var session = open("n2", told);
+    assertThat(world.stateOf("n2")).isEqualTo(NodeState.NODE_STATE_UNKNOWN);
+
+    told.getTunnelBuilder().setMtu(1440);
+    world.receive(session, AgentMessage.newBuilder().setDescription(told));
+    world.pass(WRITTEN);
+    assertThat(world.stateOf("n2")).isEqualTo(NodeState.NODE_STATE_READY);
+    assertThat(world.nodeOf("n2").getTunnelUntested()).isFalse();
+  }
+
+  @Test
   void aNodeThatWaitsIsReadyOnceEncryptionIsOff() {
     open("n1", able("a", TUNNEL_PHASE_OFF));
     switchOff();

@@ -44,16 +44,17 @@ record SimulatedWorker(ManagerChannels channels, Agent agent) implements AutoClo
     var address = "127.89.%d.%d".formatted(number / 250, 1 + number % 250);
     var identity =
         CertificateEnrolment.join(
-            manager,
-            token,
-            CertificateRequest.newKeyPair(),
-            IssueCertificateRequest.newBuilder()
-                .setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE)
-                .setHostname(hostname)
-                .setAddr(address)
-                .build(),
-            CLOCK,
-            (target, tls) -> from(address, NettyChannelBuilder.forTarget(target, tls)));
+                manager,
+                token,
+                CertificateRequest.newKeyPair(),
+                IssueCertificateRequest.newBuilder()
+                    .setAvailability(NodeAvailability.NODE_AVAILABILITY_ACTIVE)
+                    .setHostname(hostname)
+                    .setAddr(address)
+                    .build(),
+                CLOCK,
+                (target, tls) -> from(address, NettyChannelBuilder.forTarget(target, tls)))
+            .identity();
     var credentials = new NodeTls(identity, CLOCK).channelCredentials();
     var channels =
         new ManagerChannels(credentials, channel -> from(address, channel).directExecutor());

@@ -53,7 +53,9 @@ public final class TunnelPlanner implements Planner {
     return switch (ClusterTunnel.phase(state)) {
       // A founder that can't encrypt goes on running tasks, and no other machine joins it.
       case TUNNEL_PHASE_OFF ->
-          ClusterTunnel.isOnOneMachine(state) && !TunnelProgress.obstacles(state).isEmpty()
+          ClusterTunnel.isLocal(state)
+                  || (ClusterTunnel.isOnOneMachine(state)
+                      && !TunnelProgress.obstacles(state).isEmpty())
               ? TUNNEL_PHASE_OFF
               : TUNNEL_PHASE_PREPARING;
       case TUNNEL_PHASE_PREPARING ->

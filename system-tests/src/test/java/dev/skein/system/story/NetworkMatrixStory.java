@@ -1,11 +1,14 @@
 package dev.skein.system.story;
 
+import static dev.skein.testcluster.Cli.words;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Programs;
+import dev.skein.model.network.ContainerExceptions;
+import dev.skein.system.client.Docker;
 import dev.skein.testcluster.Await;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -27,48 +30,59 @@ import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/// A visitor and four containers try every path to three services on w1: `login` has a route with a
-/// password, `listed` a published port with an allow-list, and `open` no access control.
+/// A visitor and six containers try every path to the services on w1: `login` has a route with a
+/// password, `listed` a published port with an allow-list, `local` a port on 127.0.0.1, `both` such
+/// a port and a public one, and `open` no access control. All but `login` are on `bridge`.
 ///
-/// The container `near` runs on w1 too. On m1 run `far`, `member`, which shares a network with
-/// `login`, and `exempt`, which has both exceptions from the task firewall.
+/// On w1 also run the task `near`, and the standalone containers `plain` and `labelled`. On m1 run
+/// `far`, `member`, which shares a network with `login`, and `exempt`. Only `labelled` and `exempt`
+/// have the exceptions from the task firewall.
 abstract class NetworkMatrixStory extends ContainerLabStory {
   /// Each path, and who gets through.
   private static final String ALWAYS =
       """
-      route with the password: visitor near far member exempt
+      route with the password: visitor near plain labelled far member exempt
       route without the password:
       port with an allow-list: visitor
-      open port: visitor near far member exempt
+      open port: visitor near plain labelled far member exempt
+      port on 127.0.0.1:
+      public port of both: visitor near plain labelled far member exempt
       overlay address of login: member
       assigned port of login:
       assigned port of listed:
+      assigned port of local:
+      bridge address of listed:
+      bridge address of local:
+      bridge address of open: near plain labelled
       """;
 
   private static final String BY_DEFAULT =
       """
-      assigned port of open: near far member exempt
-      metadata: visitor near far member exempt
+      assigned port of open: labelled exempt
+      metadata: visitor labelled exempt
       """;
-  private static final String WITH_THE_FIREWALL =
+  private static final String OPTED_OUT =
       """
-      assigned port of open: exempt
-      metadata: visitor exempt
+      assigned port of open: near plain labelled far member exempt
+      metadata: visitor near plain labelled far member exempt
       """;
 
   /// The stand-in has this address in the lab's own network, where the nodes' routes lead.
   private static final String METADATA = "169.254.169.254";
 
+  private static final String LABEL = ContainerExceptions.LABEL;
   private static final int SILENCE_MILLIS = 500;
   private static final int ANSWER_MILLIS = 10_000;
   private static final Map<String, Namespace> ACTORS = new LinkedHashMap<>();
   private static final Map<String, Predicate<Namespace>> PATHS = new HashMap<>();
   private static Namespace outside;
+  private static Docker docker;
   private static ServerSocketChannel metadata;
 
   @BeforeAll
   static void deploy(@TempDir Path files) throws Exception {
     outside = new Namespace(lab.network().orElseThrow());
+    docker = new Docker("unix://" + lab.node("w1").socket(), files, Map.of());
     var entry = lab.node("m1").address();
     var visitor = outside.run("ip", "route", "get", entry).replaceAll("(?s).* src (\\S+).*", "$1");
     outside.ip(List.of("address add " + METADATA + "/32 dev lo"));
@@ -86,12 +100,16 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
         "login", "w1", "--network login-net --route login.test:80,tls=off,basic-auth=login-users");
     create("listed", "w1", "-p published=8181,target=80,allow=" + visitor);
     create("open", "w1", "-p 8182:80");
+    create("local", "w1", "-p 127.0.0.1:8183:80");
+    create("both", "w1", "-p 127.0.0.1:8184:80 -p 8185:80");
     create("near", "w1", "");
     create("far", "m1", "");
     create("member", "m1", "--network login-net");
     create("exempt", "m1", "--task-firewall-allow metadata --task-firewall-allow ports");
     ACTORS.put("visitor", outside);
     ACTORS.put("near", taskOf("near", "w1"));
+    ACTORS.put("plain", standalone("plain", "other=label"));
+    ACTORS.put("labelled", standalone("labelled", LABEL + "=metadata,ports"));
     for (var name : List.of("far", "member", "exempt")) {
       ACTORS.put(name, taskOf(name, "m1"));
     }
@@ -101,8 +119,15 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
     PATHS.put("route without the password", get(entry, 80, ""));
     PATHS.put("port with an allow-list", get(entry, 8181, ""));
     PATHS.put("open port", get(entry, 8182, ""));
+    PATHS.put("port on 127.0.0.1", get(lab.node("w1").address(), 8183, ""));
+    PATHS.put("public port of both", get(lab.node("w1").address(), 8185, ""));
+    for (var name : List.of("listed", "local", "open")) {
+      var listing = taskOf(name, "w1").run("ip", "-4", "-brief", "address", "show", "eth0");
+      var address = listing.replaceAll("(?s).* (\\S+)/.*", "$1");
+      PATHS.put("bridge address of " + name, get(address, 80, ""));
+    }
     PATHS.put("metadata", NetworkMatrixStory::reachesMetadata);
-    for (var name : List.of("login", "listed", "open")) {
+    for (var name : List.of("login", "listed", "local", "open")) {
       PATHS.put("assigned port of " + name, get(lab.node("w1").address(), assignedPort(name), ""));
     }
     var overlay = skein("service inspect -f ? login", "{{(index .Endpoint.VirtualIPs 0).Addr}}");
@@ -110,9 +135,10 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
   }
 
   @AfterAll
-  static void stop() throws IOException {
+  static void stop() throws Exception {
     metadata.close();
-    skein("swarm update --encrypt --task-firewall=false");
+    var _ = docker.run(words("rm -f plain labelled"));
+    skein("swarm update --encrypt --task-firewall");
   }
 
   private static void create(String name, String node, String options) {
@@ -120,8 +146,17 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
         "service create -d --stop-signal SIGKILL --name ? --constraint ? " + options + " ? sh -c ?",
         name,
         "node.hostname==" + node,
-        lab.sandbox().orElseThrow().image(),
+        image(),
         "echo marker-" + name + " >/tmp/index.html; exec httpd -f -h /tmp");
+  }
+
+  private static String image() {
+    return lab.sandbox().orElseThrow().image();
+  }
+
+  private static Namespace standalone(String name, String label) throws Exception {
+    var id = docker.ok(words("run -d --name ? --label ? ? sleep 3600", name, label, image()));
+    return new Namespace(namespacesOf("w1").resolve(id.strip() + ".net"));
   }
 
   private static String on(String node, String... command) throws IOException {
@@ -202,20 +237,29 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
 
   @Test
   @Order(2)
-  void theTaskFirewallClosesAssignedPortsAndMetadata() throws Exception {
-    assertThat(skein("info")).doesNotContain("Task Firewall");
-    skein("swarm update --task-firewall");
+  void aBlockedServiceIsAProblemThatNamesTheException() throws Exception {
     assertThat(skein("info")).containsPattern("Task Firewall: +on");
-    expect(ALWAYS + WITH_THE_FIREWALL);
+    Await.soon(
+        "the nodes have reported the blocked connections",
+        () ->
+            assertThat(skein("alert ls --format {{.Cause}}{{.Repair}}"))
+                .contains("allow-add metadata far", "allow-add ports far", "allow-add ports near")
+                .contains("blocked service exempt from the protected port 80/tcp of service")
+                .doesNotContain("metadata exempt", "ports exempt"));
+    assertThat(docker.fails(words("create --label ? ?", LABEL + "=metdata", image())))
+        .contains("invalid label " + LABEL, "use metadata");
+    assertThat(docker.ok("inspect", "labelled"))
+        .contains("metadata,ports")
+        .doesNotContain("Predates");
   }
 
   @Test
   @Order(3)
   void theSameHoldsWithoutEncryption() throws Exception {
     skein("swarm update --encrypt=false");
-    expect(ALWAYS + unencrypted(WITH_THE_FIREWALL));
-    skein("swarm update --task-firewall=false");
     expect(ALWAYS + unencrypted(BY_DEFAULT));
+    skein("swarm update --task-firewall=false");
+    expect(ALWAYS + unencrypted(OPTED_OUT));
   }
 
   /// Only encryption closes all assigned ports to visitors.

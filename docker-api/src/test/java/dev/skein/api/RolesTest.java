@@ -64,6 +64,8 @@ class RolesTest {
       route.public        | 200 200     200     200
       route.ca            | 200 200     200     200
       route.renew         | 403 403     403     404 | | {"Host": "any.example.com"}
+      exception.list      | 403 403     403     200
+      exception.settle    | 403 403     403     200 | | {"Close": true}
       service.list        | 200 200     200     200 | ?status=1
       service.list        | 400 400     200     200 | ?filters=%7B%22label%22:%5B%22auth=a%22%5D%7D
       service.inspect     | 200 200/404 200/404 200 | $S_web?insertDefaults=1

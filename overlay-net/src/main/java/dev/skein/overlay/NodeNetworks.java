@@ -172,6 +172,14 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     fabric.serveNames();
   }
 
+  /// Reads the host's firewall for the first description, from which an upgrade may record
+  /// exceptions at once. Blocks.
+  public void readFirewall() {
+    if (support.namespaces().isEmpty()) {
+      errors.attempt(REFUSALS, fabric.guard()::repair);
+    }
+  }
+
   /// Removes the namespaces that no task has adopted, and starts to serve and repair the others.
   public void start() {
     unclaimed.forEach(fabric::release);
@@ -201,9 +209,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   }
 
   private void followFirewall() {
-    if (support.namespaces().isEmpty()) {
-      errors.attempt(REFUSALS, fabric.guard()::repair);
-    }
+    readFirewall();
     var before = firewall;
     firewall = fabric.guard().report();
     if (!firewall.equals(before)) {

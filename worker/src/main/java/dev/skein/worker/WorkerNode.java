@@ -323,6 +323,7 @@ public final class WorkerNode implements AutoCloseable {
     try {
       networks.serveNames();
       surveyHost();
+      networks.readFirewall();
       engine.load(FileJournal.savedManagers(config.directory().resolve(JOURNAL)).getTaskFirewall());
       ingress.restoreRoutes();
       var made =

@@ -12,6 +12,7 @@ import static dev.skein.cli.option.SpecPart.CONTAINER;
 import static dev.skein.cli.option.SpecPart.ENDPOINT;
 import static dev.skein.cli.option.SpecPart.SERVICE;
 
+import com.google.gson.JsonElement;
 import com.google.gson.JsonPrimitive;
 import dev.skein.model.network.FirewallExceptions;
 import dev.skein.proto.v1.EndpointMode;
@@ -35,6 +36,14 @@ public final class ServiceOptions {
   private static final OptionType FIREWALL_EXCEPTIONS =
       TEXT_SET
           .parsed(FirewallExceptions::checked)
+          .edited(
+              new ListOptionEditor(
+                  JsonElement::getAsString,
+                  true,
+                  // A port's protocol is optional here too.
+                  (entries, gone) ->
+                      entries.removeIf(
+                          entry -> List.of(gone, gone + "/tcp").contains(entry.getAsString()))))
           .readEach(item -> item.read(FirewallExceptions::checked).map(JsonPrimitive::new));
 
   public static final OptionGroup LABEL_ROWS =

@@ -43,6 +43,7 @@ import dev.skein.api.endpoint.service.TaskEndpoints;
 import dev.skein.api.endpoint.stack.ComposeEndpoints;
 import dev.skein.api.endpoint.stack.StackEndpoints;
 import dev.skein.api.endpoint.swarm.BackupEndpoints;
+import dev.skein.api.endpoint.swarm.ExceptionEndpoints;
 import dev.skein.api.endpoint.swarm.NodeEndpoints;
 import dev.skein.api.endpoint.swarm.SwarmEndpoints;
 import dev.skein.api.endpoint.swarm.UpgradeEndpoints;
@@ -108,6 +109,7 @@ public final class OperationTable {
     table.addAll(new ConvergenceEndpoints(client).operations());
     table.addAll(new StackEndpoints(client).operations());
     table.addAll(new RouteEndpoints(client).operations());
+    table.addAll(new ExceptionEndpoints(client).operations());
     table.addAll(new ProblemEndpoints(client, node).operations());
     table.addAll(new UpgradeEndpoints(client).operations());
     table.addAll(tasks.operations());

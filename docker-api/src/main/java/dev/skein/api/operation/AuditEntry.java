@@ -58,6 +58,7 @@ import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceChange;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.SettleExceptionsRequest;
 import dev.skein.proto.v1.StopStartRequest;
 import dev.skein.proto.v1.UnmuteRequest;
 import dev.skein.proto.v1.UpgradeRequest;
@@ -364,6 +365,15 @@ final class AuditEntry {
       case StopStartRequest steps when record.getAction().startsWith("stack.") ->
           detail("Services", names.names(Kinds.SERVICE, steps.getServicesList()));
       case CreateRunRequest run -> detail("Service", run.getService());
+      case SettleExceptionsRequest settle -> {
+        detail("Decision", settle.getClose() ? "close" : "confirm");
+        detail(
+            "Services",
+            settle.getServicesCount() == 0
+                ? "all"
+                : names.names(Kinds.SERVICE, settle.getServicesList()));
+        detail("Exceptions", String.join(",", settle.getNamesList()));
+      }
       case RenewRouteRequest route -> target(route.getHost());
       case RollbackStackRequest back -> {
         detail("Revision", back.getRevision() == 0 ? "" : Long.toString(back.getRevision()));

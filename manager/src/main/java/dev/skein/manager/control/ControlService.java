@@ -24,12 +24,14 @@ import dev.skein.proto.v1.EditSecretRequest;
 import dev.skein.proto.v1.EditServiceRequest;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.EventsRequest;
+import dev.skein.proto.v1.ExceptionList;
 import dev.skein.proto.v1.ExplainServiceRequest;
 import dev.skein.proto.v1.ExplainServiceResponse;
 import dev.skein.proto.v1.GetRequest;
 import dev.skein.proto.v1.GetResponse;
 import dev.skein.proto.v1.LeadNodeRequest;
 import dev.skein.proto.v1.LeadNodeResponse;
+import dev.skein.proto.v1.ListExceptionsRequest;
 import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.ListResponse;
 import dev.skein.proto.v1.ListRoutesRequest;
@@ -53,6 +55,8 @@ import dev.skein.proto.v1.RouteRoot;
 import dev.skein.proto.v1.RouteRootRequest;
 import dev.skein.proto.v1.RunStatus;
 import dev.skein.proto.v1.ServiceConvergence;
+import dev.skein.proto.v1.SettleExceptionsRequest;
+import dev.skein.proto.v1.SettleExceptionsResponse;
 import dev.skein.proto.v1.StackHistory;
 import dev.skein.proto.v1.StackList;
 import dev.skein.proto.v1.StackRequest;
@@ -110,6 +114,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   private final CapacityRequests capacity;
   private final RouteRequests routes;
   private final StackRequests stacks;
+  private final ExceptionRequests exceptions;
 
   /// @param peers the Raft group's members as this manager sees them
   /// @param succession transfers leadership to another member
@@ -141,6 +146,7 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
     this.capacity = new CapacityRequests(store, mutations, stats, ids, clock);
     this.routes = new RouteRequests(store, mutations, stats, problems, clock);
     this.stacks = new StackRequests(store, mutations, questions, ids, clock);
+    this.exceptions = new ExceptionRequests(store, mutations, clock);
   }
 
   // ---- Reading
@@ -265,6 +271,20 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   @Override
   public void rearrange(RearrangeRequest request, StreamObserver<RearrangeResponse> observer) {
     UnaryResponse.to(observer, () -> capacity.rearrange(request));
+  }
+
+  // ---- Exceptions
+
+  @Override
+  public void listExceptions(
+      ListExceptionsRequest request, StreamObserver<ExceptionList> observer) {
+    streams.run(observer, stream -> exceptions.list(sight(), stream));
+  }
+
+  @Override
+  public void settleExceptions(
+      SettleExceptionsRequest request, StreamObserver<SettleExceptionsResponse> observer) {
+    UnaryResponse.to(observer, () -> exceptions.settle(request));
   }
 
   // ---- Stacks

@@ -2,6 +2,7 @@ package dev.skein.manager.migration;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.access.owner.OwnerRecords;
+import dev.skein.manager.exception.ExceptionMigration;
 import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.manager.stack.state.NameAuthors;
 import dev.skein.manager.tunnel.state.AutomaticEncryption;
@@ -55,7 +56,8 @@ public final class Migration {
             () -> markOldVolumeLists(state),
             () -> MissingCodes.fill(state),
             () -> recordOwners(state, cluster),
-            () -> recordOldDefaults(state, cluster))
+            () -> recordOldDefaults(state, cluster),
+            () -> ExceptionMigration.nextChanges(state, cluster))
         .map(step -> oneSet(step.get()))
         .filter(changes -> !changes.isEmpty())
         .findFirst()
@@ -82,7 +84,7 @@ public final class Migration {
   /// follows from it.
   private static Cluster raise(ClusterState state, Cluster cluster, int level, Instant now) {
     var old = FeatureLevels.level(cluster);
-    var raised = cluster.toBuilder().setFeatureLevel(level);
+    var raised = FeatureLevels.raise(cluster, level);
     raised.setEncryptionUndecided(AutomaticEncryption.isUndecidedAt(level, cluster));
     if (old < OWNERS) {
       raised.setOwnersPending(true);

@@ -7,6 +7,7 @@ import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.backup.query.ClusterBackupProblems;
 import dev.skein.manager.backup.query.RestoredTokens;
 import dev.skein.manager.capacity.rearrange.SpreadProblems;
+import dev.skein.manager.exception.ExceptionListing;
 import dev.skein.manager.floating.query.FloatingProblems;
 import dev.skein.manager.image.query.ImageGrowthProblems;
 import dev.skein.manager.image.query.ImageProblems;
@@ -71,6 +72,7 @@ public final class ProblemFinder {
           PortProblems::of,
           RouteProblems::of,
           GuardProblems::of,
+          ExceptionListing::problems,
           DuplicateMacs::of,
           MemoryKills::of,
           BlockedServices::of,

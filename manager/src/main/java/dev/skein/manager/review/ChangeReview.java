@@ -36,6 +36,7 @@ public final class ChangeReview {
     changed.forEach(service -> losses.addAll(ServiceLosses.of(after, service)));
     losses.addAll(CookieLosses.of(before, after, changed));
     changed.forEach(service -> losses.addAll(VolumeOwnerLosses.of(before, service)));
+    changed.forEach(service -> losses.addAll(BypassLosses.of(before, after, service)));
     PruneLosses.of(before, after, pruned)
         .forEach(loss -> losses.add(ConsentLabels.require(loss, changed)));
     losses.addAll(SuccessorLosses.of(after, changed, dependencies));

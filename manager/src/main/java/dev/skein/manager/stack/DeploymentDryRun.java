@@ -7,12 +7,15 @@ import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.route.admission.RouteSecretRules;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.ExceptionRules;
 import dev.skein.manager.service.reconcile.ReconcilePlanner;
 import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceExceptions;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.admission.SharingRules;
 import dev.skein.manager.volume.state.SharingAdvice;
+import dev.skein.model.network.Ports;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.RuntimeKind;
@@ -21,6 +24,7 @@ import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.FieldChange;
 import dev.skein.proto.v1.NetworkSpec;
+import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackAction;
@@ -206,6 +210,14 @@ final class DeploymentDryRun {
         problems.add("service " + wanted.getSpec().getName(), "unknown runtime '" + runtime + "'");
         continue;
       }
+      if (StackExceptions.isFromFile(revision)) {
+        var running =
+            Objects.requireNonNullElse(
+                before.serviceByName(wanted.getSpec().getName()), Service.getDefaultInstance());
+        problems.check(
+            "service " + wanted.getSpec().getName(),
+            () -> ExceptionRules.checkPorts(running, wanted.getSpec()));
+      }
       var step = new ServiceDeployStep(before, stack, wanted, replaced::contains, scratch.now());
       if (step.replacesTasks()) {
         replaced.add(step.spec().getName());
@@ -257,10 +269,27 @@ final class DeploymentDryRun {
     } else if (step.action() == ServiceDeployStep.Action.UPDATE) {
       var routeless = LabelRoutes.without(running.getSpec(), running.getSpec().getRoutesList());
       var portless = running.toBuilder().setSpec(routeless);
-      portless.getEndpointBuilder().clearPorts();
-      portless.getSpecBuilder().getEndpointSpecBuilder().clearPorts();
+      // Without its port, an exception that the service keeps would seem to end.
+      var exempt =
+          ServiceExceptions.of(step.spec())
+              .flatMap(each -> ServiceExceptions.findPorts(each, step.spec(), running))
+              .toList();
+      var held = running.getEndpoint().getPortsList().stream().filter(it -> isAmong(it, exempt));
+      var asked =
+          routeless.getEndpointSpec().getPortsList().stream().filter(it -> isAmong(it, exempt));
+      portless.getEndpointBuilder().clearPorts().addAllPorts(held.toList());
+      portless.getSpecBuilder().getEndpointSpecBuilder().clearPorts().addAllPorts(asked.toList());
       scratch.update(Kinds.SERVICE, portless.build());
     }
+  }
+
+  private static boolean isAmong(PortConfig port, List<PortConfig> numbered) {
+    return numbered.stream()
+        .filter(each -> Ports.protocol(each) == Ports.protocol(port))
+        .anyMatch(each ->
+            port.getPublishedPort() == 0
+                ? each.getTargetPort() == port.getTargetPort()
+                : each.getPublishedPort() == port.getPublishedPort());
   }
 
   private void service(ClusterState before, ServiceDeployStep step) throws Rejection {

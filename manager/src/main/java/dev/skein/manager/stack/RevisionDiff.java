@@ -45,13 +45,24 @@ public final class RevisionDiff {
         earlier
             .map(each -> Stacks.definition(state, each))
             .orElse(StackDefinition.getDefaultInstance());
+    // Only a file changes exceptions. Other definitions record those that the services had.
+    var areFiles =
+        StackExceptions.isFromFile(StackViews.revision(stack, number))
+            && earlier.stream().allMatch(StackExceptions::isFromFile);
     compare(
         view,
         Kinds.SERVICE,
         was.getServicesList(),
         is.getServicesList(),
         each -> each.getSpec().getName(),
-        RevisionDiff::ofService);
+        (before, after) -> {
+          var name = after.getSpec().getName();
+          return areFiles
+                  && !was.getUntouchedList().contains(name)
+                  && !is.getUntouchedList().contains(name)
+              ? ofService(before, after)
+              : ofService(withoutExceptions(before), withoutExceptions(after));
+        });
     compare(
         view,
         Kinds.NETWORK,
@@ -98,6 +109,12 @@ public final class RevisionDiff {
           .setName(gone)
           .setAction(StackAction.STACK_ACTION_REMOVE);
     }
+  }
+
+  private static StackService withoutExceptions(StackService service) {
+    return service.toBuilder()
+        .setSpec(service.getSpec().toBuilder().clearTaskFirewallAllow())
+        .build();
   }
 
   private static List<FieldChange> ofService(StackService before, StackService after) {

@@ -2,6 +2,7 @@ package dev.skein.manager.stack;
 
 import dev.skein.manager.service.protection.ClosedRoutes;
 import dev.skein.manager.service.protection.Protections;
+import dev.skein.manager.service.state.ServiceExceptions;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.route.Routes;
 import dev.skein.model.service.Defaults;
@@ -58,6 +59,10 @@ record RollbackDefinition(StackDefinition definition, Set<String> removals, List
     var notes = new LinkedHashSet<>(gone.notes());
     notes.addAll(kept.notes());
     notes.addAll(Protections.howToRollBack(List.of(gone, kept), name, target.getNumber()));
+    for (var spec : recorded) {
+      var present = StackExceptions.find(state, stack, spec.getName()).getGrantedList();
+      notes.addAll(ServiceExceptions.notRestored(spec, present));
+    }
     var all = later.stream().flatMap(List::stream).toList();
     notes.addAll(StackProtections.spare(kept, all, removals));
     var definition = stored.toBuilder().clearServices();

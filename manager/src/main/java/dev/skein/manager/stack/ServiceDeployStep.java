@@ -65,6 +65,7 @@ final class ServiceDeployStep {
   private final RegistryAuth auth;
   private final List<FieldChange> fields = new ArrayList<>();
   private final List<String> keptBinds = new ArrayList<>();
+  private final List<String> confirmed;
   private final Action action;
   private ServiceSpec spec;
   private int restarts;
@@ -90,13 +91,18 @@ final class ServiceDeployStep {
             : DefinitionMapper.withNetworkNames(state, running.getSpec());
     spec = DeclarationLabels.apply(spec);
     spec = VmImageRules.filled(state, present, BackupRepositories.filled(state, present, spec));
+    var isNew =
+        running == null
+            || Mode.of(present) != Mode.of(spec)
+            || RuntimeKind.of(present.getTaskTemplate()) != RuntimeKind.of(spec.getTaskTemplate());
+    confirmed = StackExceptions.findConfirmed(state, stack, spec);
+    spec = StackExceptions.merge(state, stack, spec, isNew);
     if (running == null) {
       spec = RouteLabels.expected(present, spec);
       action = Action.CREATE;
       return;
     }
-    if (Mode.of(present) != Mode.of(spec)
-        || RuntimeKind.of(present.getTaskTemplate()) != RuntimeKind.of(spec.getTaskTemplate())) {
+    if (isNew) {
       fields.addAll(SpecDiff.between(present, spec));
       action = Action.RECREATE;
       return;
@@ -123,6 +129,9 @@ final class ServiceDeployStep {
     fields.addAll(SpecDiff.between(present, spec));
     if (running.getStopped()) {
       fields.add(SpecDiff.change("Stopped", "true", "false"));
+    }
+    if (!confirmed.isEmpty()) {
+      fields.add(SpecDiff.change("Unconfirmed", String.join(", ", confirmed), null));
     }
     var login = running.getRegistryAuthsMap().get(registry(spec));
     if (auth.getSerializedSize() > 0 && !auth.equals(login)) {
@@ -208,7 +217,8 @@ final class ServiceDeployStep {
   boolean hasDrifted() {
     return fields.stream()
         .map(FieldChange::getPath)
-        .anyMatch(path -> !path.matches("Stopped|RegistryAuth|TaskTemplate.ForceUpdate"));
+        .anyMatch(
+            path -> !path.matches("Stopped|Unconfirmed|RegistryAuth|TaskTemplate.ForceUpdate"));
   }
 
   /// A warning for each bind that stays in the place of a shipped mount.
@@ -262,6 +272,13 @@ final class ServiceDeployStep {
     var change = admitted.changes().getFirst();
     var service =
         (stored == null ? change.getCreate() : change.getUpdate()).getService().toBuilder();
+    var unconfirmed =
+        new ArrayList<>(
+            stored == null
+                ? Stacks.heldExceptions(stack, spec.getName()).getUnconfirmedList()
+                : service.getUnconfirmedExceptionsList());
+    unconfirmed.removeAll(confirmed);
+    service.clearUnconfirmedExceptions().addAllUnconfirmedExceptions(unconfirmed);
     var beginsRun = stored == null || stored.getSpecVersion() != service.getSpecVersion();
     if (hasCompletedBefore() && beginsRun) {
       service.setCompletedVersion(service.getSpecVersion()).clearUpdateStatus();

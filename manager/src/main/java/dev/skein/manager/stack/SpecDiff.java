@@ -66,7 +66,13 @@ final class SpecDiff {
   private static final List<String> FIRST_PORT = List.of("EndpointSpec", "FirstPort");
 
   private static final Set<String> UNORDERED =
-      Set.of("capability_add", "capability_drop", "hosts", "aliases", "constraints");
+      Set.of(
+          "capability_add",
+          "capability_drop",
+          "hosts",
+          "aliases",
+          "constraints",
+          "task_firewall_allow");
 
   /// Differences end up in the logs of CI, and many projects keep passwords in variables. This
   /// finds the keys of such variables, labels and options.

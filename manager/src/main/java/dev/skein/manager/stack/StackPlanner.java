@@ -88,7 +88,13 @@ public final class StackPlanner implements Planner {
       if (!trial.changes().isEmpty() || !after.equals(stack)) {
         var isDone = Stacks.latest(after).getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
         var held = HeldRoutes.after(state, trial.state(), stack, isDone);
-        after = after.toBuilder().clearHeldRoutes().addAllHeldRoutes(held).build();
+        after =
+            after.toBuilder()
+                .clearHeldRoutes()
+                .addAllHeldRoutes(held)
+                .clearHeldExceptions()
+                .addAllHeldExceptions(StackExceptions.holdAfter(state, trial.state(), stack))
+                .build();
         changes.add(ChangeSets.update(Kinds.STACK, after));
         changes.addAll(trial.changes());
         // The stack's change causes the next round, in which the other stacks have their turn.

@@ -12,6 +12,7 @@ import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceExceptions;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
@@ -101,7 +102,9 @@ public final class StackRuns {
     logins.putAll(project.getRegistryAuthsMap());
     var creation =
         CreateServiceRequest.newBuilder()
-            .setSpec(oneOff(state, spec, request, id))
+            .setSpec(
+                oneOff(state, spec, request, id)
+                    .addAllTaskFirewallAllow(ServiceExceptions.forRun(deployed).toList()))
             .setRegistryAuth(logins.getOrDefault(host, RegistryAuth.getDefaultInstance()));
     if (deployed != null
         && !request.getReplacesEntrypoint()
@@ -269,6 +272,12 @@ public final class StackRuns {
       return List.of();
     }
     run.getOneOffBuilder().setExpiresAt(Times.timestamp(now.plus(LEASE)));
+    // A run must not outlast the exceptions of its service.
+    var granted =
+        ServiceExceptions.forRun(scope.state().serviceByName(run.getOneOff().getService()))
+            .toList();
+    var exceptions = ServiceExceptions.of(run.getSpec()).filter(granted::contains);
+    run.setSpec(ServiceExceptions.with(run.getSpec(), exceptions));
     var renewed = ChangeSets.update(run.build());
     return starts
         ? List.of(renewed, ChangeSets.desire(task.getId(), TaskState.TASK_STATE_RUNNING))

@@ -29,6 +29,7 @@ import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.EventsRequest;
 import dev.skein.proto.v1.GetRequest;
 import dev.skein.proto.v1.LeadNodeRequest;
+import dev.skein.proto.v1.ListExceptionsRequest;
 import dev.skein.proto.v1.ListRequest;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;
@@ -41,6 +42,7 @@ import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.RestoreRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.SettleExceptionsRequest;
 import dev.skein.proto.v1.StackRequest;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
@@ -202,6 +204,32 @@ class ControlServiceTest {
     Objects.requireNonNull(channel).shutdownNow().awaitTermination(10, TimeUnit.SECONDS);
     Objects.requireNonNull(server).shutdownNow().awaitTermination(10, TimeUnit.SECONDS);
     threads.close();
+  }
+
+  @Test
+  void oneRequestClosesTheExceptionsOfThousandsOfServices() throws Exception {
+    var count = 2_100;
+    for (var i = 0; i < count; i++) {
+      var service = Service.newBuilder().setId("s" + i).addUnconfirmedExceptions("metadata");
+      service
+          .getSpecBuilder()
+          .setName("s" + i)
+          .addAllTaskFirewallAllow(List.of("metadata", "ports"));
+      store.store.commit(ChangeSets.of(NOW, ChangeSets.create(service.build())));
+    }
+    var control = ControlGrpc.newBlockingV2Stub(channel);
+
+    var closed =
+        control.settleExceptions(SettleExceptionsRequest.newBuilder().setClose(true).build());
+
+    assertThat(closed.getSettled()).isEqualTo(count);
+    assertThat(closed.getWarningsList()).singleElement().asString().contains("metadata service");
+    var pages = control.listExceptions(ListExceptionsRequest.getDefaultInstance());
+    var left = new ArrayList<String>();
+    for (var page = pages.read(); page != null; page = pages.read()) {
+      page.getExceptionsList().forEach(entry -> left.add(entry.getName()));
+    }
+    assertThat(left).hasSize(count).containsOnly("ports");
   }
 
   @ParameterizedTest

@@ -71,7 +71,8 @@ class MigrationTest {
     var cluster = store.state().cluster();
     assertThat(cluster.hasFormerDefaultsUntil()).isFalse();
     assertThat(OldDefaults.hasLongPauseLimit(cluster, service("db"))).isEqualTo(isLong);
-    assertThat(service("db").getSpec()).isEqualTo(db.getSpec());
+    assertThat(service("db").getSpec().toBuilder().clearTaskFirewallAllow().build())
+        .isEqualTo(db.getSpec());
     assertThat(service("db").getSpecVersion()).isEqualTo(db.getSpecVersion());
   }
 

@@ -12,6 +12,7 @@ import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UserRole;
+import java.util.List;
 import java.util.function.Consumer;
 
 /// A [StackWorld] whose file has the password file `users`, and the other ways to change it.
@@ -20,10 +21,19 @@ abstract class ReviewedStack extends StackWorld {
       Principal.newBuilder().setUser("ada").setRole(UserRole.USER_ROLE_ADMIN).build();
 
   ReviewedStack() {
+    // On other addresses, a protected route to a process would be a bypass.
+    setNodeAddresses("127.0.0.");
     file.getContentBuilder()
         .addSecretsBuilder()
         .setName("users")
         .setData(ByteString.copyFromUtf8("ada:$apr1$salt$" + "a".repeat(22)));
+  }
+
+  final void setNodeAddresses(String prefix) {
+    for (var name : List.of("a", "b")) {
+      var address = prefix + (name.equals("a") ? 1 : 2);
+      world.node(name, node -> node.setStatus(node.getStatus().toBuilder().setAddr(address)));
+    }
   }
 
   /// Makes the service a container that writes to a volume.

@@ -191,4 +191,14 @@ public final class FeatureLevels {
         + what
         + ": update skein on this node. Its state is in order, and the new program goes on from it";
   }
+
+  /// Returns the cluster with a higher level. The safe defaults then wait until the migration has
+  /// recorded the exceptions that existing services need.
+  public static Cluster.Builder raise(Cluster cluster, int level) {
+    var safeDefaults = Feature.FEATURE_SAFE_DEFAULTS_VALUE;
+    var raised = cluster.toBuilder().setFeatureLevel(level);
+    return level(cluster) < safeDefaults && level >= safeDefaults
+        ? raised.setExceptionsPending(true)
+        : raised;
+  }
 }

@@ -2,6 +2,7 @@ package dev.skein.model.network;
 
 import dev.skein.common.net.NumericAddress;
 import dev.skein.common.text.LetterCase;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.ContainerNetwork;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachmentConfig;
@@ -108,6 +109,13 @@ public final class Networks {
   /// Whether the target is [#HOST], [#BRIDGE] or [#NONE]: managers allocate nothing in these.
   public static boolean isLocal(String target) {
     return target.equals(HOST) || target.equals(BRIDGE) || target.equals(NONE);
+  }
+
+  /// Whether the tasks of a valid spec use the [#HOST] network, by name or by default.
+  public static boolean isOnHost(TaskSpec spec) {
+    return spec.getNetworksCount() == 0
+        ? RuntimeKind.of(spec).defaultNetwork().equals(HOST)
+        : joins(spec, HOST);
   }
 
   /// Whether the spec names the network with this id.

@@ -6,6 +6,7 @@ import dev.skein.manager.leader.LeaderRoutine;
 import dev.skein.manager.migration.Migration;
 import dev.skein.manager.migration.MigrationRoutine;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.network.FirewallExceptions;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
@@ -72,6 +73,12 @@ final class ReleasedMigrationTest {
     assertThat(migrated.services().values())
         .extracting(Service::getFromFirstRelease)
         .containsOnly(release.toString().equals("f688669"));
+    assertThat(FirewallExceptions.areRecorded(migrated.cluster())).isTrue();
+    var container = migrated.serviceByName("container");
+    if (container != null) {
+      assertThat(container.getUnconfirmedExceptionsList().contains(FirewallExceptions.METADATA))
+          .isEqualTo(!old.cluster().getSpec().hasTaskFirewall());
+    }
   }
 
   /// Three real Raft members with the state of d2821465 start at once. The first leader stops after

@@ -76,6 +76,11 @@ abstract class AccessMatrixStory extends ContainerLabStory {
       node's processes   | ADMIN  | CREATE --process -- true                            |
       capabilities       | ADMIN  | CREATE --cap-add SYS_ADMIN IMAGE                    |
       firewall exception | ADMIN  | CREATE --task-firewall-allow metadata IMAGE         |
+      service's exception | ADMIN | service update -d --task-firewall-allow-add metadata news_web |
+      exempt service     | OWNER  | service update -d --label-add by=ACTOR news_web     |
+      exception's list   | ADMIN  | swarm exceptions                                    | news_web
+      exceptions' review | ADMIN  | swarm exceptions confirm                            | Confirmed
+      exception's removal | OWNER | service update -d --task-firewall-allow-rm metadata news_web |
       node               | ADMIN  | node update --availability active w1                |
       cluster settings   | ADMIN  | swarm update --task-firewall=false                  |
       join token         | ADMIN  | swarm join-token -q manager                         | TKN

@@ -76,9 +76,7 @@ final class ReleasedDataStoryTest {
   private static final Pattern PULLED =
       Pattern.compile("image/[\\w:]+\\.(Created|Size|VirtualSize)");
 
-  /// The migration records the old defaults on each service of these releases.
-  private static final List<String> WITH_OLD_DEFAULTS = List.of("f688669", "c23cf14b", "d2821465");
-
+  /// The migration records old defaults and exceptions on the services.
   private static final Pattern REWRITTEN = Pattern.compile("service/\\w+\\.(Version|UpdatedAt)");
 
   private final List<TestNode> started = new ArrayList<>();
@@ -125,6 +123,25 @@ final class ReleasedDataStoryTest {
     if (ROOT && Release.withStandby().contains(release)) {
       requireStandbyAndCheckpointWork(manager, worker);
     }
+    requireOneCommandConfirmsTheExceptions(release, manager, recorded);
+  }
+
+  /// Release 0.9.0 was recorded with the task firewall on, so its services need no new exception.
+  private static void requireOneCommandConfirmsTheExceptions(
+      Release release, TestNode manager, List<String> recorded) throws Exception {
+    var cli = manager.cli();
+    if (recorded.contains("service/container is an object")
+        && recorded.stream().noneMatch(entry -> entry.contains(".TaskFirewall."))) {
+      Await.soon(
+          "the exceptions of " + release + " are recorded",
+          () -> {
+            assertThat(cli.ok(words("swarm exceptions")))
+                .containsPattern("container +metadata +unconfirmed");
+            assertThat(cli.run(words("alert ls")).out()).contains("exceptions-unconfirmed");
+          });
+    }
+    Await.soon("the migration has ended", () -> cli.ok(words("swarm exceptions confirm")));
+    assertThat(cli.ok(words("swarm exceptions"))).doesNotContain("unconfirmed");
   }
 
   private static void requireReportsAndMetrics(Release release, TestNode manager) throws Exception {
@@ -239,9 +256,7 @@ final class ReleasedDataStoryTest {
   private static void requireObjects(Release release, TestNode manager, List<String> recorded)
       throws Exception {
     var kept = Release.withStandby().contains(release) ? without(PULLED, recorded) : recorded;
-    if (WITH_OLD_DEFAULTS.contains(release.toString())) {
-      kept = without(REWRITTEN, kept);
-    }
+    kept = without(REWRITTEN, kept);
     try (var client = manager.client()) {
       release.requireKept("the objects", without(VOLATILE, kept), new Answers(client).objects());
     }

@@ -78,15 +78,20 @@ abstract class ReviewStory {
 
   @Test
   @Order(2)
-  void guardsThatKeepNobodyOutAreProblems() throws Exception {
+  void aBypassNeedsConsentAndAnOpenAuthenticatorIsAProblem() throws Exception {
     create("wiki", "wiki.localhost:80,tls=off,forward-auth=site.localhost/check");
-    cli.ok(words("service update --publish-add %d:80 wiki".formatted(PUBLISHED)));
+    var publishing = "service update --publish-add %d:80 wiki".formatted(PUBLISHED);
+    assertThat(cli.fails(words(publishing))).contains("allow=CIDR", "--accept-losses bypass");
+    cli.ok(words(publishing + " --accept-losses bypass"));
 
+    assertThat(cli.ok(words("route public"))).contains("bypasses the guard of wiki.localhost");
+    assertThat(cli.ok(words("swarm exceptions")))
+        .containsPattern("wiki +bypass:%d +confirmed".formatted(PUBLISHED));
     Await.soon(
-        "both problems are listed",
+        "the problem is listed",
         () ->
             assertThat(cli.run(words("alert ls")).toString())
-                .contains("guard-bypassed/wiki", "authenticator-open/wiki.localhost"));
+                .contains("authenticator-open/wiki.localhost"));
   }
 
   @Test

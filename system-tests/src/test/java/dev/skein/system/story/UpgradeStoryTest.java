@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.proto.v1.Feature;
 import dev.skein.system.client.Tasks;
 import dev.skein.system.client.Writers;
 import dev.skein.testcluster.Await;
@@ -63,6 +64,8 @@ final class UpgradeStoryTest {
     first
         .cli()
         .ok("service", "create", "--name", SERVICE, "--replicas", "4", "--process", "sleep", "1d");
+    var container = "service create -d --name upgrade-uploader --replicas 0 --no-resolve-image ";
+    first.cli().ok((container + CLUSTER.image()).split(" "));
     foundedAt = level();
     ledger = MovingVolume.start(first, worker, first, CLUSTER.image());
     ledger.addStandby();
@@ -132,6 +135,32 @@ final class UpgradeStoryTest {
 
   @Test
   @Order(6)
+  void theRecordedExceptionsAreAProblemUntilOneCommandClosesThem() throws Exception {
+    assumeTrue(foundedAt < Feature.FEATURE_SAFE_DEFAULTS_VALUE, "the earlier build needs none");
+    var cli = first.cli();
+    var tasks = Tasks.ids(Tasks.awaitRunning(first, SERVICE, 4));
+    Await.soon(
+        "the problem is listed",
+        () -> assertThat(cli.run("alert", "ls").out()).contains("exceptions-unconfirmed"));
+    assertThat(cli.ok("swarm", "exceptions"))
+        .containsPattern("upgrade-uploader +metadata +unconfirmed")
+        .doesNotContain(SERVICE);
+
+    cli.ok("service", "update", "-d", "--task-firewall-allow-add", "metadata", "upgrade-uploader");
+    cli.ok("swarm", "exceptions", "close");
+
+    assertThat(cli.ok("swarm", "exceptions"))
+        .containsPattern("upgrade-uploader +metadata +confirmed")
+        .doesNotContain("unconfirmed", " ports ");
+    Await.soon(
+        "the problem is gone",
+        () -> assertThat(cli.run("alert", "ls").out()).doesNotContain("exceptions-unconfirmed"));
+    assertThat(Tasks.ids(Tasks.awaitRunning(first, SERVICE, 4))).isEqualTo(tasks);
+    ledger.requireGoesOn();
+  }
+
+  @Test
+  @Order(7)
   void aManagerBelowTheClustersLevelStopsAndKeepsItsState() throws Exception {
     assumeTrue(foundedAt < FeatureLevels.PROGRAM, "the earlier build has the same feature level");
     last.kill();

@@ -3,6 +3,7 @@ package dev.skein.cli.command.service;
 import static dev.skein.cli.command.service.ServiceSpecEdit.CONTAINER;
 
 import com.google.gson.JsonObject;
+import dev.skein.cli.client.ApiException;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.format.Json;
@@ -14,9 +15,12 @@ import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.value.TemplateRuntime;
 import dev.skein.model.service.RuntimeKind;
+import dev.skein.proto.v1.SettleExceptionsRequest;
+import dev.skein.proto.v1.SettleExceptionsResponse;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -91,8 +95,29 @@ public final class ServiceUpdateCommand {
               }
               return read;
             });
+    confirmAddedExceptions(client, arguments, Json.text(service, "ID"));
     arguments.printWarnings(context);
     return ServiceCommands.await(context, arguments, client, service, rollback);
+  }
+
+  /// Adding an exception that the upgrade has recorded changes no spec, so the leader must be told
+  /// that the admin wants it.
+  private static void confirmAddedExceptions(EngineClient client, Arguments arguments, String id)
+      throws IOException {
+    var added = arguments.texts("task-firewall-allow-add");
+    if (added.isEmpty()) {
+      return;
+    }
+    var request = SettleExceptionsRequest.newBuilder().addServices(id).addAllNames(added).build();
+    try {
+      client.post(
+          "/skein/v1/exceptions/settle", request, SettleExceptionsResponse.getDefaultInstance());
+    } catch (ApiException refused) {
+      // A deployer confirms nothing, and a cluster that is not upgraded has nothing to confirm.
+      if (!Set.of(400, 403, 404, 409, 501).contains(refused.status())) {
+        throw refused;
+      }
+    }
   }
 
   /// A constraint or a mount can part a replica from its data, and any change can discard a disk.

@@ -115,6 +115,10 @@ public final class SwarmCommands {
         new Entry("join-token", "Show or rotate join tokens", SwarmCommands::joinToken),
         new Entry("leave", "Leave the swarm", SwarmCommands::leave),
         new Entry("update", "Update swarm settings", SwarmCommands::update),
+        new Entry(
+            "exceptions",
+            "List, confirm or close the services' exceptions",
+            SwarmExceptionsCommand::leaf),
         new Entry("ca", "Show or rotate the root certificate", SwarmCaCommand::leaf),
         new Entry("unlock", "Unlock this manager", SwarmUnlockCommands::unlock),
         new Entry("unlock-key", "Show or rotate the unlock key", SwarmUnlockCommands::unlockKey),

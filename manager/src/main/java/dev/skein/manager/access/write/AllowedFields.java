@@ -18,7 +18,8 @@ final class AllowedFields {
   private static final String PACKAGE = "skein.v1.";
 
   /// Each line has a message and some of its fields. A pattern after `=` limits a field's values,
-  /// or a map's keys. [SpecRights] checks the objects that the fields name.
+  /// or a map's keys. [SpecRights] checks the objects that the fields name, and [DeployerRights]
+  /// that an admin has granted the firewall exceptions.
   static final Map<String, String> FIELDS =
       fields(
           """
@@ -77,6 +78,7 @@ final class AllowedFields {
           ServiceSpec name labels task_template mode update_config rollback_config endpoint_spec
           ServiceSpec max_unavailable volume_roaming autoscale schedule aliases shipped_from routes
           ServiceSpec volume_backup standby volume_discard volume_together workload workload_group
+          ServiceSpec task_firewall_allow
           SpreadPreference spread_descriptor
           StandbyConfig every failover failover_after max_age freeze_limit
           TaskSpec container_spec resources restart_policy placement log_driver force_update networks

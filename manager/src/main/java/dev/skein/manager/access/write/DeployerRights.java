@@ -105,6 +105,8 @@ public final class DeployerRights {
     }
     switch (is) {
       case Service service when !service.getPendingDelete() -> {
+        requireGranted(
+            old == null ? grantedToNew(service) : granted((Service) was), service, denials);
         if (old == null || !isSameApartFromScale((Service) was, service)) {
           requireUnprivileged((Service) was, "you may only scale, restart or remove it");
           checkSpec(service.getSpec());
@@ -119,6 +121,37 @@ public final class DeployerRights {
       }
       default -> {}
     }
+  }
+
+  /// A deployer may keep or remove a service's firewall exceptions, but never add one.
+  private static void requireGranted(List<String> granted, Service service, DeployerDenials denials)
+      throws Rejection {
+    for (var exception : granted(service)) {
+      if (!granted.contains(exception)) {
+        throw denials.of(
+            "only an admin may set the exception %1$s: remove it from task_firewall_allow, or ask an admin to deploy it or to run \"skein service update --task-firewall-allow-add %1$s %2$s\""
+                .formatted(exception, service.getSpec().getName()));
+      }
+    }
+  }
+
+  private static List<String> granted(Service service) {
+    return service.getSpec().getTaskFirewallAllowList();
+  }
+
+  /// A one-off run shares the exceptions of its service. A service that a deployment recreates gets
+  /// those of the service that it replaces.
+  private List<String> grantedToNew(Service service) {
+    var owner = Stacks.owner(Kinds.SERVICE, service);
+    var name = service.hasOneOff() ? service.getOneOff().getService() : service.getSpec().getName();
+    var origin = before.serviceByName(name);
+    if (origin != null) {
+      return Stacks.owner(Kinds.SERVICE, origin).equals(owner) ? granted(origin) : List.of();
+    }
+    var stack = before.byName(Kinds.STACK, owner);
+    return stack == null || !Stacks.isDeploying(stack)
+        ? List.of()
+        : Stacks.heldExceptions(stack, name).getGrantedList();
   }
 
   private static String name(Message object) {

@@ -33,8 +33,7 @@ public record FeatureLevelPlanner(int program) implements Planner {
           Math.min(program, managers(state).mapToInt(FeatureLevels::level).min().orElse(0));
       if (common > FeatureLevels.level(cluster)) {
         var undecided = AutomaticEncryption.isUndecidedAt(common, cluster);
-        plan.update(
-            cluster.toBuilder().setFeatureLevel(common).setEncryptionUndecided(undecided).build());
+        plan.update(FeatureLevels.raise(cluster, common).setEncryptionUndecided(undecided).build());
       }
     }
     return plan.build();

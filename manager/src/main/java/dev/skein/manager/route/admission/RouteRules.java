@@ -123,16 +123,8 @@ public final class RouteRules {
         .orElse(spec.getRoutesCount() > 0 ? spec.getName() : null);
   }
 
-  public static List<String> warnings(
-      ClusterState state, ServiceSpec spec, boolean isOnHostNetwork) {
+  public static List<String> warnings(ClusterState state, ServiceSpec spec) {
     var warnings = new ArrayList<String>();
-    if (isOnHostNetwork
-        && spec.getEndpointSpec().getPortsList().stream()
-            .anyMatch(port -> port.getOptions().getAllowCount() > 0)) {
-      warnings.add(
-          "tasks on the network host can be reached past a port's allow: use another network, or"
-              + " close their own ports with a firewall");
-    }
     if (spec.getRoutesCount() == 0) {
       return warnings;
     }
@@ -142,16 +134,6 @@ public final class RouteRules {
             "route %s is in maintenance: its visitors get the status 503"
                 .formatted(Routes.address(route)))
         .forEach(warnings::add);
-    if (isOnHostNetwork
-        && spec.getRoutesList().stream()
-            .anyMatch(each ->
-                each.getAllowCount() > 0
-                    || !each.getBasicAuthSecret().isEmpty()
-                    || each.hasForwardAuth())) {
-      warnings.add(
-          "tasks on the network host can be reached past a route's allow and basic-auth, and past"
-              + " forward-auth: use another network, or close their ports with a firewall");
-    }
     var config = ClusterRoutes.config(state);
     spec.getRoutesList().stream()
         .filter(route -> Routes.tls(route) == RouteTls.ROUTE_TLS_ACME)

@@ -19,7 +19,7 @@ public final class GuardProblems {
   public static List<Problem> of(Observation seen) {
     return seen.state().services().values().stream()
         .filter(service -> service.getSpec().getRoutesCount() > 0)
-        .flatMap(service -> Stream.concat(bypasses(service).limit(1), unguarded(seen, service)))
+        .flatMap(service -> unguarded(seen, service))
         .toList();
   }
 
@@ -40,33 +40,5 @@ public final class GuardProblems {
                         + " is meant to be public, mute this with \"skein alert mute\".")
                 .setService(service.getSpec().getName())
                 .build());
-  }
-
-  private static Stream<Problem> bypasses(Service service) {
-    var name = service.getSpec().getName();
-    return OpenAddresses.publicPorts(service).stream()
-        .mapMulti((port, found) -> {
-          var route = OpenAddresses.bypassed(service, port);
-          if (route == null) {
-            return;
-          }
-          var cause =
-              "Anybody reaches service %s at port %d, past the guard of route %s.%s"
-                  .formatted(
-                      name,
-                      port.getPublishedPort(),
-                      Routes.address(route),
-                      Routes.namesUser(route)
-                          ? " A client can forge the headers that name the user there."
-                          : "");
-          var repair =
-              "Run \"skein service update --publish-rm %d %s\", or give the port allow=CIDR."
-                  .formatted(port.getTargetPort(), name);
-          found.accept(
-              Problems.degraded(
-                      ProblemType.PROBLEM_TYPE_GUARD_BYPASSED, "service", name, cause, repair)
-                  .setService(name)
-                  .build());
-        });
   }
 }

@@ -1,15 +1,14 @@
 package dev.skein.manager.route.query;
 
 import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.route.state.Bypasses;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.model.network.AddressLists;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
 import dev.skein.model.route.RouteGuards;
 import dev.skein.model.route.Routes;
-import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.Exposure;
 import dev.skein.proto.v1.OpenAddress;
 import dev.skein.proto.v1.PortConfig;
@@ -20,6 +19,7 @@ import dev.skein.proto.v1.Service;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -63,11 +63,13 @@ public final class OpenAddresses {
           .setRemark(bypassed == null ? "" : "bypasses the guard of " + Routes.address(bypassed));
       found.add(row.build());
     }
-    var task = service.getSpec().getTaskTemplate();
-    if (Networks.joins(task, Networks.HOST)
-        || (task.getNetworksCount() == 0 && !RuntimeKind.of(task).hasImage())) {
-      row.setKind("network").setAddress("host").setRemark("all ports on which its tasks listen");
-      found.add(row.build());
+    if (Networks.isOnHost(service.getSpec().getTaskTemplate())) {
+      var remark =
+          Bypasses.of(state, service.getSpec()).stream()
+              .filter(bypass -> bypass.port() == null)
+              .map(bypass -> "; bypasses " + bypass.describeProtections())
+              .collect(Collectors.joining("", "all ports on which its tasks listen", ""));
+      found.add(row.setKind("network").setAddress("host").setRemark(remark).build());
     }
     return found;
   }
@@ -79,16 +81,13 @@ public final class OpenAddresses {
     return route.hasMaintenance() ? "in maintenance" : "";
   }
 
-  static List<PortConfig> publicPorts(Service service) {
-    return service.getEndpoint().getPortsList().stream()
-        .filter(ServicePorts::isRemote)
-        .filter(port -> !AddressLists.limits(port.getOptions().getAllowList()))
-        .toList();
+  private static List<PortConfig> publicPorts(Service service) {
+    return service.getEndpoint().getPortsList().stream().filter(ServicePorts::isPublic).toList();
   }
 
   /// Returns a guarded route to the same port of the tasks, or null. Routes that name their user to
   /// the application come first.
-  static @Nullable Route bypassed(Service service, PortConfig port) {
+  private static @Nullable Route bypassed(Service service, PortConfig port) {
     var guarded =
         RouteReferences.of(service).stream()
             .filter(_ -> Ports.protocol(port) == Protocol.PROTOCOL_TCP)

@@ -20,6 +20,7 @@ import dev.skein.manager.service.protection.FileRouteLabels;
 import dev.skein.manager.service.protection.Protections;
 import dev.skein.manager.service.state.Canary;
 import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceExceptions;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.service.state.UpdateStates;
@@ -81,7 +82,9 @@ public final class ServiceAdmission {
     spec = RouteLabels.applied(ServiceSpec.getDefaultInstance(), spec, warnings);
     spec = BackupRepositories.filled(state, ServiceSpec.getDefaultInstance(), spec);
     spec = VmImageRules.filled(state, ServiceSpec.getDefaultInstance(), spec);
+    spec = ServiceExceptions.with(spec, ServiceExceptions.of(spec));
     ServiceSpecRules.check(spec);
+    ExceptionRules.checkAdded(state, Service.getDefaultInstance(), spec);
     UnsupportedSettings.check(state, ServiceSpec.getDefaultInstance(), spec);
     VmImageRules.check(state, ServiceSpec.getDefaultInstance(), spec, warnings);
     FileReferenceRules.check(state, spec);
@@ -158,7 +161,9 @@ public final class ServiceAdmission {
       spec = VmImageRules.filled(state, service.getSpec(), spec);
     }
     spec = BackupRepositories.filled(state, service.getSpec(), spec);
+    spec = ServiceExceptions.with(spec, ServiceExceptions.of(spec));
     ServiceSpecRules.check(spec);
+    ExceptionRules.checkAdded(state, service, spec);
     FileReferenceRules.check(state, spec);
     checkUnchangeable(service.getSpec(), spec);
     if (!request.getRollback()) {
@@ -179,6 +184,7 @@ public final class ServiceAdmission {
         request.getRollback()
             ? rolledBack(state, service, spec, now)
             : updated(state, service, spec, now);
+    changed = ExceptionRules.withoutEnded(service, changed, warnings);
     var restored =
         request.getRollback() ? NameAuthors.ofDeployers(state, service) : Set.<String>of();
     changed = NameAuthors.recorded(state, changed, restored::contains);
@@ -236,8 +242,7 @@ public final class ServiceAdmission {
     var warnings = new ArrayList<>(PlacementRules.warnings(task.getPlacement()));
     warnings.addAll(ContainerRules.warnings(task));
     warnings.addAll(SpecWarnings.in(spec));
-    warnings.addAll(
-        RouteRules.warnings(state, spec, ServiceNetworkRules.isOnHost(spec.getTaskTemplate())));
+    warnings.addAll(RouteRules.warnings(state, spec));
     warnings.addAll(VolumeBackupRules.check(state, spec));
     warnings.addAll(StandbyRules.warnings(state, spec));
     warnings.addAll(SingletonRules.warnings(state, spec));
@@ -376,9 +381,10 @@ public final class ServiceAdmission {
   private static Service updated(
       ClusterState state, Service service, ServiceSpec spec, Instant now) {
     var updated = replaced(service, spec, now);
+    var exempted = ServiceExceptions.with(service.getSpec(), ServiceExceptions.of(spec));
     if (!spec.equals(service.getSpec())
-        && UpdateStates.withMaintenanceOf(spec, service.getSpec()).equals(spec)) {
-      // Only maintenance begins or ends, which leaves the update and its rollback as they are.
+        && UpdateStates.withMaintenanceOf(spec, exempted).equals(spec)) {
+      // A change of maintenance or of exceptions leaves the update and its rollback as they are.
       return updated.build();
     }
     var sameRevision = updated.getSpecVersion() == service.getSpecVersion();

@@ -161,7 +161,7 @@ final class ServiceNetworkRules {
     }
   }
 
-  static boolean isOnHost(TaskSpec task) throws Rejection {
+  private static boolean isOnHost(TaskSpec task) throws Rejection {
     return task.getNetworksCount() == 0
         ? TaskSpecRules.runtime(task).defaultNetwork().equals(Networks.HOST)
         : Networks.joins(task, Networks.HOST);

@@ -17,11 +17,12 @@ import java.util.stream.Collectors;
 /// The routes and services whose protections a change keeps.
 ///
 /// @param specs returns the default instance for an unknown name
-record Baseline(RouteTable routes, Function<String, ServiceSpec> specs) {
+/// @param isRunning false if it has only what is gone
+record Baseline(RouteTable routes, Function<String, ServiceSpec> specs, boolean isRunning) {
   private static final ServiceSpec NONE = ServiceSpec.getDefaultInstance();
 
   static Baseline running(ClusterState state) {
-    return new Baseline(RouteTable.of(state), name -> runningSpec(state, name));
+    return new Baseline(RouteTable.of(state), name -> runningSpec(state, name), true);
   }
 
   private static ServiceSpec runningSpec(ClusterState state, String name) {
@@ -47,7 +48,7 @@ record Baseline(RouteTable routes, Function<String, ServiceSpec> specs) {
       specs.put(name, spec.build());
       routes.add(spec.build());
     }
-    return new Baseline(routes, name -> specs.getOrDefault(name, NONE));
+    return new Baseline(routes, name -> specs.getOrDefault(name, NONE), false);
   }
 
   private static void setRoutes(

@@ -39,6 +39,12 @@ final class Intent {
     return isRollback;
   }
 
+  /// A deployment needs consent for a port that bypasses a route. A rollback never asks, so it
+  /// leaves the port out.
+  boolean keepsPortsClosed() {
+    return isRollback && !named.contains(LossType.LOSS_TYPE_BYPASS);
+  }
+
   /// Whether the change is meant to remove a protection of a service.
   ///
   /// @param hadIt asked about the service's specs in the replaced files

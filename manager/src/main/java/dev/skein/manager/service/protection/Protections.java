@@ -1,6 +1,7 @@
 package dev.skein.manager.service.protection;
 
 import dev.skein.common.net.Cidr;
+import dev.skein.manager.service.state.ServiceExceptions;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.model.review.Consent;
 import dev.skein.model.review.LossTypes;
@@ -32,6 +33,7 @@ public final class Protections {
           LossType.LOSS_TYPE_ADDRESS_LIST,
           LossType.LOSS_TYPE_TLS,
           LossType.LOSS_TYPE_PUBLIC_PORT,
+          LossType.LOSS_TYPE_BYPASS,
           LossType.LOSS_TYPE_BACKUP,
           LossType.LOSS_TYPE_STANDBY);
 
@@ -59,6 +61,9 @@ public final class Protections {
       var kept = new ArrayList<Kept>();
       var merged = routes.addTo(spec, kept);
       merged = new KeptSettings(baseline.specs().apply(spec.getName()), intent, kept).addTo(merged);
+      if (baseline.isRunning() && intent.keepsPortsClosed()) {
+        merged = BypassingPorts.removeFrom(merged, baseline.specs().apply(spec.getName()), kept);
+      }
       specs.put(spec.getName(), merged);
       allKept.addAll(kept);
       if (!kept.isEmpty()) {
@@ -134,6 +139,9 @@ public final class Protections {
   public static Protections ofRollback(ClusterState state, Service service, Set<LossType> dropped) {
     var previous = List.of(UpdateStates.previousSpec(service));
     var kept = ofRollback(state, previous, List.of(), List.of(List.of(service.getSpec())), dropped);
+    kept.notes.addAll(
+        ServiceExceptions.notRestored(
+            service.getPreviousSpec(), service.getSpec().getTaskFirewallAllowList()));
     // The rollback uses up the previous spec, so a second one can't remove anything.
     var options = kept.allKept.stream().flatMap(each -> each.removals().values().stream());
     var command = "skein service update %s " + service.getSpec().getName();

@@ -1,5 +1,6 @@
 package dev.skein.manager.service.state;
 
+import dev.skein.model.network.AddressLists;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.PortConfig;
@@ -52,6 +53,17 @@ public final class ServicePorts {
     return port.getOptions().getAllowCount() > 0 && port.getHostAddr().isEmpty()
         ? port.toBuilder().setHostAddr("127.0.0.1").build()
         : port;
+  }
+
+  /// Returns the numbers as `--publish` takes them, such as `8080:80`.
+  public static String mapping(PortConfig port) {
+    return (port.getPublishedPort() == 0 ? "" : port.getPublishedPort() + ":")
+        + port.getTargetPort();
+  }
+
+  /// Whether other machines reach the port, and no allow-list limits them.
+  public static boolean isPublic(PortConfig port) {
+    return isRemote(port) && !AddressLists.limits(port.getOptions().getAllowList());
   }
 
   /// Whether other machines reach the port.

@@ -47,9 +47,15 @@ public final class UpdateStates {
   }
 
   /// Returns the spec that a rollback restores, whether a user or a failure asks for it. If that
-  /// spec and the current spec are autoscaled, it gets the current number of replicas.
+  /// spec and the current spec are autoscaled, it gets the current number of replicas. Firewall
+  /// exceptions are no version of a service, so it gets the current ones.
   public static ServiceSpec previousSpec(Service service) {
-    var previous = withMaintenanceOf(service.getSpec(), service.getPreviousSpec());
+    var exceptions =
+        ServiceExceptions.of(service.getSpec())
+            .filter(each -> ServiceExceptions.applies(each, service.getPreviousSpec(), service));
+    var previous =
+        ServiceExceptions.with(
+            withMaintenanceOf(service.getSpec(), service.getPreviousSpec()), exceptions);
     if (!previous.hasAutoscale() || !service.getSpec().hasAutoscale()) {
       return previous;
     }

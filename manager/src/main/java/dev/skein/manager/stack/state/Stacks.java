@@ -5,6 +5,7 @@ import dev.skein.model.task.FileReference;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.HeldExceptions;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
@@ -186,5 +187,13 @@ public final class Stacks {
             && owner(Kinds.SERVICE, found).equals(stack)
         ? found
         : null;
+  }
+
+  /// Returns the exceptions that the stack holds for a service that it recreates; none otherwise.
+  public static HeldExceptions heldExceptions(Stack stack, String service) {
+    return stack.getHeldExceptionsList().stream()
+        .filter(held -> held.getService().equals(service))
+        .findFirst()
+        .orElse(HeldExceptions.getDefaultInstance());
   }
 }

@@ -29,8 +29,7 @@ class AllowedFieldsTest {
           "PortConfig.task_addr",
           "Privileges.selinux_context",
           "Resources.generic_resources",
-          "SeccompOptions.profile",
-          "ServiceSpec.task_firewall_allow");
+          "SeccompOptions.profile");
 
   private static void collect(Descriptor message, Set<String> all) {
     for (var field : message.getFields()) {

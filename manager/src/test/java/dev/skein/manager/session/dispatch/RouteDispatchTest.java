@@ -326,7 +326,7 @@ class RouteDispatchTest {
             admission
                 .admit(world.store.state(), new Mutation.CreateService(request, "a", world.now))
                 .warnings())
-        .anyMatch(each -> each.contains("past a route's allow"));
+        .anyMatch(each -> each.contains("bypass the allow-list of a.test"));
   }
 
   @Test

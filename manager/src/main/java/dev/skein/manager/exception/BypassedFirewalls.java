@@ -1,0 +1,52 @@
+package dev.skein.manager.exception;
+
+import dev.skein.model.network.Ports;
+import dev.skein.model.node.NodeStates;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.state.ClusterState;
+import java.util.List;
+import java.util.stream.Stream;
+
+/// Finds the nodes on which a published port may work only by bypassing the host firewall. Pure.
+final class BypassedFirewalls {
+  /// A node reports no more spans than this, so a full list may be incomplete.
+  private static final int SPANS_MAX = 256;
+
+  private final List<Node> candidates;
+
+  BypassedFirewalls(ClusterState state) {
+    candidates =
+        state.nodes().values().stream()
+            .filter(BypassedFirewalls::canBypass)
+            .filter(node -> isUnknown(node) || node.getDescription().hasFirewall())
+            .toList();
+  }
+
+  /// Returns the nodes whose firewall closes the port without an exception, or might.
+  Stream<Node> findNodes(PortConfig port) {
+    return candidates.stream().filter(node -> isUnknown(node) || isBypassed(node, port));
+  }
+
+  private static boolean canBypass(Node node) {
+    var description = node.getDescription();
+    return !description.getFirewall().getForbidden()
+        && description.getCapabilitiesList().stream()
+            .noneMatch(each -> each.getName().equals("root") && !each.getAvailable());
+  }
+
+  /// The firewall of a node that is down may have changed since its last report.
+  private static boolean isUnknown(Node node) {
+    return NodeStates.isDown(node)
+        || node.getDescription().getCapabilitiesCount() == 0
+        || node.getDescription().getFirewall().getBypassedCount() >= SPANS_MAX;
+  }
+
+  private static boolean isBypassed(Node node, PortConfig port) {
+    var protocol = Ports.name(Ports.protocol(port));
+    var number = port.getPublishedPort();
+    return node.getDescription().getFirewall().getBypassedList().stream()
+        .filter(span -> span.getProtocol().equals(protocol))
+        .anyMatch(span -> span.getFirst() <= number && number <= span.getLast());
+  }
+}

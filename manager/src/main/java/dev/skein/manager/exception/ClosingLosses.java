@@ -1,0 +1,118 @@
+package dev.skein.manager.exception;
+
+import dev.skein.common.text.UserText;
+import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.review.ChangeReview;
+import dev.skein.manager.review.Losses;
+import dev.skein.manager.route.state.Bypasses;
+import dev.skein.manager.service.state.ServiceExceptions;
+import dev.skein.model.network.FirewallExceptions;
+import dev.skein.model.network.Ports;
+import dev.skein.proto.v1.Loss;
+import dev.skein.proto.v1.LossType;
+import dev.skein.proto.v1.PortConfig;
+import dev.skein.state.ClusterState;
+import java.util.ArrayList;
+import java.util.List;
+
+/// Says what stops working when exceptions are closed. A port that clients can no longer reach
+/// needs consent, and what only tasks lose is advisory. Pure.
+final class ClosingLosses {
+  /// Beyond this, one loss stands for all further ports.
+  private static final int PORTS_MAX = 50;
+
+  private static final int NAMES_MAX = 3;
+
+  private ClosingLosses() {}
+
+  static List<Loss> of(ClusterState state, List<ServiceSettlement> settlements) {
+    var firewalls = new BypassedFirewalls(state);
+    var ports = new ArrayList<Loss>();
+    for (var settlement : settlements) {
+      ports.addAll(unpublished(settlement));
+      ports.addAll(behindFirewall(settlement, firewalls));
+    }
+    var listed = new ArrayList<>(ports.stream().limit(PORTS_MAX).toList());
+    if (ports.size() > PORTS_MAX) {
+      listed.add(
+          Losses.of(
+              LossType.LOSS_TYPE_ACCESS,
+              "",
+              "%d more ports close: \"skein swarm exceptions\" lists them",
+              ports.size() - PORTS_MAX));
+    }
+    var losses = new ArrayList<>(ChangeReview.requireConsent(state, listed));
+    losses.addAll(
+        ofTasks(
+            settlements,
+            FirewallExceptions.METADATA,
+            "the cloud's metadata service, and with it to the node's cloud role"));
+    losses.addAll(
+        ofTasks(
+            settlements,
+            FirewallExceptions.PORTS,
+            "the internal ports of replicas, which Prometheus scrapes"));
+    return losses;
+  }
+
+  private static List<Loss> unpublished(ServiceSettlement settlement) {
+    return Bypasses.possible(settlement.before().getSpec()).stream()
+        .filter(bypass -> settlement.settled().contains(bypass.name()))
+        .map(bypass ->
+            Losses.of(
+                LossType.LOSS_TYPE_ACCESS,
+                settlement.name(),
+                "%s of service %s is unpublished, which replaces the tasks: its clients must use"
+                    + " the route",
+                bypass.describeWay(),
+                settlement.name()))
+        .toList();
+  }
+
+  private static List<Loss> behindFirewall(
+      ServiceSettlement settlement, BypassedFirewalls firewalls) {
+    var losses = new ArrayList<Loss>();
+    for (var exception : settlement.settled()) {
+      var port =
+          ServiceExceptions.findPorts(exception, settlement.after().getSpec(), settlement.before())
+              .findFirst();
+      var nodes = port.stream().flatMap(firewalls::findNodes).map(NodeNames::of).sorted().toList();
+      if (!nodes.isEmpty()) {
+        losses.add(
+            Losses.of(
+                LossType.LOSS_TYPE_ACCESS,
+                settlement.name(),
+                "the firewall of %s closes port %s of service %s: to keep it open, first run %s"
+                    + " there",
+                UserText.some(nodes, NAMES_MAX),
+                Ports.text(Ports.protocol(port.get()), port.get().getPublishedPort()),
+                settlement.name(),
+                openingCommands(port.get())));
+      }
+    }
+    return losses;
+  }
+
+  private static String openingCommands(PortConfig port) {
+    return "\"ufw allow %1$s\" or \"firewall-cmd --permanent --add-port=%1$s && firewall-cmd --reload\""
+        .formatted(Ports.text(Ports.protocol(port), port.getPublishedPort()));
+  }
+
+  private static List<Loss> ofTasks(
+      List<ServiceSettlement> settlements, String exception, String destination) {
+    var names =
+        settlements.stream()
+            .filter(each -> each.settled().contains(exception))
+            .map(ServiceSettlement::name)
+            .toList();
+    return names.isEmpty()
+        ? List.of()
+        : List.of(
+            Losses.of(
+                LossType.LOSS_TYPE_ACCESS,
+                "",
+                "the tasks of %s lose access to %s",
+                UserText.some(names, NAMES_MAX),
+                destination));
+  }
+}

@@ -1,0 +1,46 @@
+package dev.skein.manager.review;
+
+import dev.skein.manager.route.state.Bypass;
+import dev.skein.manager.route.state.Bypasses;
+import dev.skein.proto.v1.Loss;
+import dev.skein.proto.v1.LossType;
+import dev.skein.state.ClusterState;
+import java.util.List;
+
+/// Finds the bypasses that a change adds. One that the service had before has been accepted, or is
+/// listed as unconfirmed. Pure.
+final class BypassLosses {
+  private BypassLosses() {}
+
+  static List<Loss> of(ClusterState before, ClusterState after, ChangedService changed) {
+    if (changed.is().getPendingDelete()) {
+      return List.of();
+    }
+    var was = changed.was();
+    var earlier = was == null ? List.<Bypass>of() : Bypasses.of(before, was.getSpec());
+    var spec = changed.is().getSpec();
+    return Bypasses.of(after, spec).stream()
+        .filter(bypass -> earlier.stream().noneMatch(old -> covers(old, bypass)))
+        .map(bypass -> ConsentLabels.require(toLoss(spec.getName(), bypass), List.of(changed)))
+        .toList();
+  }
+
+  private static boolean covers(Bypass old, Bypass bypass) {
+    return old.name().equals(bypass.name()) && old.protections().containsAll(bypass.protections());
+  }
+
+  private static Loss toLoss(String service, Bypass bypass) {
+    return Losses.of(
+        LossType.LOSS_TYPE_BYPASS,
+        service,
+        "%s lets clients of service %s bypass %s (%s)",
+        bypass.describeWay(),
+        service,
+        bypass.describeProtections(),
+        bypass.port() == null
+            ? "run it as a container on another network, or turn on encryption with \"skein swarm"
+                + " update --encrypt\", which closes its port on nodes that run as root"
+            : "a route needs no published port: remove it, publish it on 127.0.0.1, or give it"
+                + " allow=CIDR");
+  }
+}

@@ -671,18 +671,22 @@ class RealControlTest {
               placement: {max_replicas_per_node: 1}
               rollback_config: {failure_action: rollback}
               resources: {limits: {memory: 8M}, reservations: {memory: 16M}}
-        volumes: {cloud: {driver: rclone}}
+        volumes: {cloud: {driver: local}}
         configs: {settings: {file: stack.yml}}
         """;
     var file = Files.writeString(directory.resolve("stack.yml"), stack).toString();
     docker.ok("stack", "deploy", "--resolve-image=never", "-c", file, "s");
 
     assertThat(docker.run("service", "update", "-d", "s_app").err())
-        .contains("CMD-SHELL", "rclone", "max-per-node", "paused", "below its reservation");
+        .contains("CMD-SHELL", "max-per-node", "paused", "below its reservation");
 
     Files.writeString(Path.of(file), stack.replace("0644", "644"));
     assertThat(docker.run("stack", "deploy", "--resolve-image=never", "-c", file, "s").err())
         .contains("Error response", "write 0644");
+
+    Files.writeString(Path.of(file), stack.replace("driver: local", "driver: rclone"));
+    assertThat(docker.run("stack", "deploy", "--resolve-image=never", "-c", file, "s").err())
+        .contains("Error response", "volume driver rclone is not available");
   }
 
   @Test

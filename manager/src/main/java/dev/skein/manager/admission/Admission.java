@@ -158,12 +158,14 @@ public final class Admission {
           ConstraintConflicts.requireNoNew(state, after, update.now());
       default -> {}
     }
-    var losses =
+    var reviewed =
         bringsSpec
             ? ChangeReview.needingConsent(state, after, Map.of(), List.of())
             : ChangeReview.of(state, after);
     var warnings = new ArrayList<>(admitted.warnings());
-    warnings.addAll(Losses.texts(losses));
+    warnings.addAll(Losses.texts(reviewed));
+    var losses = new ArrayList<>(admitted.losses());
+    losses.addAll(reviewed);
     return new AdmissionResult(admitted.id(), admitted.changes(), warnings, losses);
   }
 

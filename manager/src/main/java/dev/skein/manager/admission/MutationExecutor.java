@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -66,7 +67,15 @@ public record MutationExecutor(
   ///
   /// @return fails with a [Rejection] or a [StoreException]; may complete on the store's thread
   public CompletableFuture<Done> submit(Mutation mutation) {
-    var attempts = new Attempts(mutation);
+    return submit(mutation, (_, admitted) -> admitted);
+  }
+
+  /// As [#submit(Mutation)], with changes and losses that the state alone does not show.
+  ///
+  /// @param amend gets each attempt's state and decision, before the losses are checked
+  public CompletableFuture<Done> submit(
+      Mutation mutation, BiFunction<ClusterState, AdmissionResult, AdmissionResult> amend) {
+    var attempts = new Attempts(mutation, amend);
     attempts.begin();
     // The audit record is on the manager that took the request, and may be lost with it.
     if (!attempts.principal.getForwardedBy().isEmpty()) {
@@ -96,6 +105,7 @@ public record MutationExecutor(
   /// The attempts of one mutation; each step starts the next.
   private final class Attempts {
     private final Mutation mutation;
+    private final BiFunction<ClusterState, AdmissionResult, AdmissionResult> amend;
     private final Principal principal = Principals.CURRENT.get();
     private final @Nullable ChangeId change = ChangeId.CURRENT.get();
     private final @Nullable Consent consent = Consent.CURRENT.get();
@@ -103,8 +113,9 @@ public record MutationExecutor(
     private final CompletableFuture<Done> done = new CompletableFuture<>();
     private int count;
 
-    Attempts(Mutation mutation) {
+    Attempts(Mutation mutation, BiFunction<ClusterState, AdmissionResult, AdmissionResult> amend) {
       this.mutation = mutation;
+      this.amend = amend;
     }
 
     void log(Done committed) {
@@ -144,7 +155,7 @@ public record MutationExecutor(
           done.complete(new Done(receipt.getIndex(), earlier));
           return;
         }
-        var admitted = admission.admit(state, principal, mutation);
+        var admitted = amend.apply(state, admission.admit(state, principal, mutation));
         Losses.requireAccepted(consent, admitted.losses());
         var set = changeSet(state, admitted);
         then(store.propose(set), index -> done.complete(new Done(index, admitted)));

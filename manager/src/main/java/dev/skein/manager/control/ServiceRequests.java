@@ -5,6 +5,7 @@ import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.problem.ProblemTracker;
 import dev.skein.manager.query.ObjectLookup;
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.service.protection.ClosedRoutes;
 import dev.skein.manager.service.protection.Protections;
@@ -27,9 +28,11 @@ import dev.skein.proto.v1.UpdateServiceResponse;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
+import io.grpc.Context;
 import io.grpc.StatusException;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /// Carries out the control API's requests about one service.
@@ -43,27 +46,44 @@ record ServiceRequests(
     IdSource ids,
     InstantSource clock) {
   CompletableFuture<CreateServiceResponse> create(CreateServiceRequest request) {
-    var state = store.state();
-    var specs = List.of(request.getSpec());
-    // Ask before the new tasks can write. However, nodes inspect the mounts as root, so other
-    // users' requests must be admitted first.
-    var early =
-        Principals.has(Principals.CURRENT.get(), UserRole.USER_ROLE_ADMIN)
-            ? FoundData.ask(state, specs, questions)
-            : null;
-    var created =
-        mutations.submit(new Mutation.CreateService(request, ids.next(), clock.instant()));
-    var asked =
-        early != null ? early : created.thenCompose(_ -> FoundData.ask(state, specs, questions));
-    return created.thenCombine(
-        asked,
-        (done, found) ->
+    var creation = new Mutation.CreateService(request, ids.next(), clock.instant());
+    var isAdmin = Principals.has(Principals.CURRENT.get(), UserRole.USER_ROLE_ADMIN);
+    var context = Context.current();
+    return findData(creation, isAdmin)
+        .thenComposeAsync(
+            found ->
+                mutations.submit(
+                    creation,
+                    (state, admitted) -> found.amend(state, request.getSpec(), admitted, isAdmin)),
+            context::run)
+        .thenApply(done ->
             CreateServiceResponse.newBuilder()
                 .setId(done.admitted().id())
                 .addAllWarnings(done.admitted().warnings())
-                .addAllWarnings(found.warnings(state, request.getSpec()))
                 .setIndex(done.index())
                 .build());
+  }
+
+  /// Nodes inspect the mounts as root, so only an admin's request may ask them before it is
+  /// admitted.
+  private CompletableFuture<FoundData> findData(Mutation.CreateService creation, boolean isAdmin) {
+    var spec = creation.request().getSpec();
+    if (isAdmin || spec.getTaskTemplate().getContainerSpec().getMountsCount() == 0) {
+      return FoundData.ask(store.state(), List.of(spec), questions);
+    }
+    return store
+        .read()
+        .thenComposeAsync(
+            state -> {
+              try {
+                var _ = mutations.dryRun(state, creation);
+                return FoundData.ask(state, List.of(spec), questions);
+              } catch (Rejection _) {
+                // The submission repeats the refusal, or finds the receipt of an earlier attempt.
+                return CompletableFuture.completedFuture(new FoundData(Map.of()));
+              }
+            },
+            Context.current().fixedContextExecutor(mutations.threads()));
   }
 
   CompletableFuture<UpdateServiceResponse> update(UpdateServiceRequest request) {

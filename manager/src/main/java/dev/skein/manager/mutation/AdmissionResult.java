@@ -3,6 +3,7 @@ package dev.skein.manager.mutation;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Loss;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// An accepted mutation.
 ///
@@ -24,6 +25,15 @@ public record AdmissionResult(
 
   public static AdmissionResult of(String id, Change change) {
     return new AdmissionResult(id, List.of(change), List.of());
+  }
+
+  /// Adds losses that only the mutation knows, and their texts as warnings.
+  public AdmissionResult withLosses(List<Loss> more) {
+    return new AdmissionResult(
+        id,
+        changes,
+        Stream.concat(warnings.stream(), more.stream().map(Loss::getText)).toList(),
+        Stream.concat(losses.stream(), more.stream()).toList());
   }
 
   public AdmissionResult with(List<String> warnings) {

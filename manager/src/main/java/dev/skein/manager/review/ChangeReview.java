@@ -6,6 +6,8 @@ import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.List;
@@ -37,6 +39,7 @@ public final class ChangeReview {
     losses.addAll(CookieLosses.of(before, after, changed));
     changed.forEach(service -> losses.addAll(VolumeOwnerLosses.of(before, service)));
     changed.forEach(service -> losses.addAll(BypassLosses.of(before, after, service)));
+    changed.forEach(service -> losses.addAll(VolumeChoiceLosses.of(before, after, service)));
     PruneLosses.of(before, after, pruned)
         .forEach(loss -> losses.add(ConsentLabels.require(loss, changed)));
     losses.addAll(SuccessorLosses.of(after, changed, dependencies));
@@ -47,15 +50,25 @@ public final class ChangeReview {
             DiskWarnings.between(before, after).stream())
         .forEach(text -> losses.add(Losses.of(LossType.LOSS_TYPE_DATA, "", "%s", text)));
     var distinct = losses.stream().distinct().toList();
-    // A manager of the previous release can't pass on all forms of consent.
-    return FeatureLevels.level(before.cluster()) < Feature.FEATURE_SAFE_DEFAULTS.getNumber()
-        ? Losses.advisory(distinct)
-        : distinct;
+    return canRefuse(before) ? distinct : Losses.advisory(distinct);
+  }
+
+  /// Marks a loss of a service as needing consent, unless a label that the spec adds gives it.
+  public static Loss requireConsent(ClusterState state, ServiceSpec spec, Loss loss) {
+    var is = Service.newBuilder().setSpec(spec).build();
+    var changed = new ChangedService(state.serviceByName(spec.getName()), is);
+    return canRefuse(state) ? ConsentLabels.require(loss, List.of(changed)) : loss;
+  }
+
+  /// Whether consent is required yet. A manager of the previous release can't pass on all its
+  /// forms.
+  public static boolean canRefuse(ClusterState state) {
+    return FeatureLevels.level(state.cluster()) >= Feature.FEATURE_SAFE_DEFAULTS.getNumber();
   }
 
   /// Marks losses of a request, for which no service label can give consent.
   public static List<Loss> requireConsent(ClusterState state, List<Loss> losses) {
-    return FeatureLevels.level(state.cluster()) < Feature.FEATURE_SAFE_DEFAULTS.getNumber()
+    return !canRefuse(state)
         ? losses
         : losses.stream().map(loss -> loss.toBuilder().setNeedsConsent(true).build()).toList();
   }

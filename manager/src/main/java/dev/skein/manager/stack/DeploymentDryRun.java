@@ -4,6 +4,8 @@ import dev.skein.manager.admission.UnsupportedNetworkOptions;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.RequirementsCache;
 import dev.skein.manager.query.ObjectLookup;
+import dev.skein.manager.review.ChangeReview;
+import dev.skein.manager.review.Losses;
 import dev.skein.manager.route.admission.RouteSecretRules;
 import dev.skein.manager.route.state.RoutePorts;
 import dev.skein.manager.rpc.Rejection;
@@ -23,6 +25,7 @@ import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.FieldChange;
+import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.NetworkSpec;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Service;
@@ -307,11 +310,32 @@ final class DeploymentDryRun {
     }
     var isNew = step.action() == ServiceDeployStep.Action.RECREATE;
     if (isNew) {
-      warn(subject, List.of("its mode or runtime changes, so it is removed and created again"));
+      reviewRecreation(before, running);
     }
     var update = change(Kinds.SERVICE, serviceName, StackAction.STACK_ACTION_UPDATE);
     addTasks(update.addAllFields(step.fields()), before, scratch.state(), running, isNew);
     answer.addChanges(update);
+  }
+
+  /// No old replica is left to serve if the new version fails.
+  private void reviewRecreation(ClusterState before, Service running) {
+    var service = running.getSpec().getName();
+    var text =
+        "service %s: its mode or runtime changes, so it is removed and created again"
+            .formatted(service);
+    if (revision.getRestores() > 0
+        || JobRuns.isJob(running)
+        || before.tasksOfService(running.getId()).stream().noneMatch(TaskStates::isRunning)) {
+      answer.addWarnings(text);
+      return;
+    }
+    var loss =
+        Losses.of(
+            LossType.LOSS_TYPE_NO_SUCCESSOR,
+            service,
+            "%s, which first stops all its replicas",
+            text);
+    DeploymentReview.tell(answer, ChangeReview.requireConsent(before, List.of(loss)));
   }
 
   private void outsider(Service service) {

@@ -1,8 +1,10 @@
 package dev.skein.manager.stack;
 
 import dev.skein.common.text.UserText;
+import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.NodeRequirements;
+import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.volume.plan.VolumeClaimPlanner;
 import dev.skein.manager.volume.session.VolumeQueries;
@@ -15,6 +17,7 @@ import dev.skein.model.stack.SharedVolumes;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.NodePaths;
+import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.DataSources;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
@@ -99,14 +102,37 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
     return added;
   }
 
-  /// Returns the warnings for a service outside a stack of Skein's, which no path ties to a node.
-  public List<String> warnings(ClusterState state, ServiceSpec spec) {
+  /// Sends the replicas of a service that is created on its own to their data, and adds the losses
+  /// of those that would start without it.
+  ///
+  /// @param mayTie whether the user's change may include nodes
+  public AdmissionResult amend(
+      ClusterState state, ServiceSpec spec, AdmissionResult created, boolean mayTie) {
     if (answers.isEmpty()) {
-      return List.of();
+      return created;
     }
-    var verdict = new Verdict(state, List.of(spec), false);
-    verdict.warnings.addAll(Losses.texts(verdict.losses));
-    return verdict.warnings;
+    // Docker's client creates a stack's services one by one, so an earlier one may have just
+    // written the files.
+    Predicate<Added> ties =
+        added -> mayTie && added.writes && !SharedVolumes.spreads(spec) && !isKnown(state, added);
+    var verdict = new Verdict(state, List.of(spec), ties);
+    var warnings = new ArrayList<>(created.warnings());
+    warnings.addAll(verdict.warnings);
+    warnings.addAll(Losses.texts(verdict.losses));
+    var losses = new ArrayList<>(created.losses());
+    losses.addAll(verdict.losses);
+    var changes = mayTie ? verdict.withNodes(created.changes()) : created.changes();
+    return new AdmissionResult(created.id(), changes, warnings, losses);
+  }
+
+  /// Whether a service mounts the path or has left a claim to it, so that the rules for claims
+  /// apply.
+  private static boolean isKnown(ClusterState state, Added added) {
+    return state.services().values().stream()
+            .anyMatch(service -> VolumeLocator.mounts(service, added.source))
+        || VolumeClaimHolders.of(state).stream()
+            .flatMap(node -> node.getVolumeClaimsList().stream())
+            .anyMatch(claim -> claim.getVolume().equals(added.source));
   }
 
   /// Sends the replicas of a deployment to their data, and names those that would start without it.
@@ -120,11 +146,8 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
     if (answers.isEmpty() || decision.changes().isEmpty()) {
       return decision;
     }
-    var verdict = new Verdict(state, specs, mayTie);
-    var changes = new ArrayList<>(decision.changes());
-    verdict.nodes.values().stream()
-        .filter(node -> mayTie && !node.equals(state.node(node.getId())))
-        .forEach(node -> changes.addFirst(ChangeSets.update(node)));
+    var verdict = new Verdict(state, specs, _ -> mayTie);
+    var changes = mayTie ? verdict.withNodes(decision.changes()) : decision.changes();
     var answer = decision.answer().toBuilder().addAllWarnings(verdict.warnings);
     return new StackAdmission.Decision(
         DeploymentReview.tell(answer, verdict.losses).build(), changes);
@@ -138,7 +161,7 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
     /// The nodes that have answered, with their present volumes and their new claims.
     private final Map<String, Node> nodes = new TreeMap<>();
 
-    Verdict(ClusterState state, List<ServiceSpec> specs, boolean ties) {
+    Verdict(ClusterState state, List<ServiceSpec> specs, Predicate<Added> ties) {
       this.state = state;
       var silent = new ArrayList<Node>();
       answers.forEach((id, answer) -> {
@@ -158,8 +181,28 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
         if (each.path.isEmpty()) {
           judgeVolume(each);
         } else if (!each.spec.getVolumeRoaming() && !Mode.of(each.spec).isPerNode()) {
-          judgePath(each, ties);
+          judgePath(each, ties.test(each));
         }
+      }
+    }
+
+    /// Puts the changes of the nodes before these changes.
+    List<Change> withNodes(List<Change> others) {
+      var changes = new ArrayList<>(others);
+      nodes.values().stream()
+          .filter(node -> !node.equals(state.node(node.getId())))
+          .forEach(node -> changes.addFirst(ChangeSets.update(node)));
+      return changes;
+    }
+
+    /// A loss needs consent if the service would write its own data in place of what was found.
+    private void add(Added added, Loss loss) {
+      var needsConsent = added.writes && (added.path.isEmpty() || !isKnown(state, added));
+      var judged = needsConsent ? ChangeReview.requireConsent(state, added.spec, loss) : loss;
+      var same = losses.stream().filter(other -> other.getId().equals(loss.getId())).findAny();
+      if (same.isEmpty() || judged.getNeedsConsent()) {
+        same.ifPresent(losses::remove);
+        losses.add(judged);
       }
     }
 
@@ -199,9 +242,7 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
                   + " stack import --from ssh://HOST NAME\" takes a project along with its data",
               added.source,
               names(ofDocker));
-      if (!losses.contains(loss)) {
-        losses.add(loss);
-      }
+      add(added, loss);
     }
 
     private void judgePath(Added added, boolean ties) {
@@ -219,7 +260,8 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
         return;
       }
       if (!homes.isEmpty() || places.isEmpty()) {
-        losses.add(
+        add(
+            added,
             Losses.of(
                 LossType.LOSS_TYPE_DATA,
                 name,
@@ -273,17 +315,22 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
         nodes.put(
             node.getId(), node.toBuilder().clearVolumeClaims().addAllVolumeClaims(claims).build());
       }
+      var name = added.spec.getName();
+      var goes =
+          "%s goes to node %s, which has files in %s".formatted(name, names(chosen), added.path);
       var others = places.subList(chosen.size(), places.size());
-      warnings.add(
-          "%s goes to node %s, which has files in %s%s"
-              .formatted(
-                  added.spec.getName(),
-                  names(chosen),
-                  added.path,
-                  others.isEmpty()
-                      ? ""
-                      : "; node %s has such files too: choose with the constraint node.hostname==NAME"
-                          .formatted(names(others))));
+      if (others.isEmpty()) {
+        warnings.add(goes);
+      } else {
+        add(
+            added,
+            Losses.of(
+                LossType.LOSS_TYPE_DATA,
+                name,
+                "%s; node %s has such files too: choose with the constraint node.hostname==NAME",
+                goes,
+                names(others)));
+      }
     }
   }
 

@@ -2,16 +2,23 @@ package dev.skein.manager.stack;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.mutation.AdmissionResult;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.DataSources;
 import dev.skein.proto.v1.DeployStackResponse;
+import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.StackService;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeAnswer;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -139,17 +146,70 @@ class FoundDataTest extends StackWorld {
     assertThat(nodes()).containsExactly("b");
   }
 
+  private AdmissionResult created() throws Rejection {
+    var request = CreateServiceRequest.newBuilder().setSpec(spec("db")).build();
+    var creation = new Mutation.CreateService(request, ids.next(), world.now());
+    var admitted = new TrialState(world.state(), world.now()).check(creation);
+    return found().amend(world.state(), request.getSpec(), admitted, true);
+  }
+
   @Test
-  void aSilentNodeIsNamedAndAPlainServiceGetsAdvice() {
+  void aServiceOutsideAStackGoesToItsFilesToo() throws Rejection {
     mount("/srv/pg");
     onB.getFoundBuilder().addPaths("/srv/pg");
-    assertThat(found().warnings(world.state(), spec("db").build()))
-        .singleElement()
-        .asString()
-        .startsWith("only node b has files in /srv/pg");
+    created().changes().forEach(world::change);
+    world.passWorking(Duration.ofSeconds(10));
+    assertThat(nodes()).containsExactly("b");
+  }
 
+  @Test
+  void aSilentNodeIsNamed() throws Rejection {
+    mount("/srv/pg");
     onB.clear().setError("it has not answered");
-    assertThat(found().warnings(world.state(), spec("db").build()))
+    assertThat(created().warnings())
         .containsExactly("node b did not tell within 3 s whether it has data for the new mounts");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"/srv/pg", "shop_db"})
+  void aWriterNeedsConsentToStartWithoutTheFoundData(String source) throws Rejection {
+    var mount = mount(source);
+    spec("db").getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.id==a");
+    onB.getFoundBuilder().addPaths("/srv/pg").addDockerVolumes("shop_db");
+    assertThat(created().losses()).map(Loss::getNeedsConsent).containsExactly(true);
+
+    spec("db").putLabels("skein.accept-losses", "data");
+    assertThat(created().losses()).map(Loss::getNeedsConsent).containsExactly(false);
+
+    spec("db").removeLabels("skein.accept-losses");
+    mount.setReadOnly(true);
+    assertThat(created().losses()).map(Loss::getNeedsConsent).containsExactly(false);
+  }
+
+  @Test
+  void theFilesOfAnotherMemberNeedNoConsent() throws Rejection {
+    mount("/srv/pg");
+    var member = spec("db").clone().setName("member");
+    member.getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.id==b");
+    createByHand(member);
+    world.passWorking(Duration.ofSeconds(10));
+    onB.getFoundBuilder().addPaths("/srv/pg");
+    spec("db").getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.id==a");
+    assertThat(created().losses()).map(Loss::getNeedsConsent).containsExactly(false);
+  }
+
+  @Test
+  void choosingAmongNodesWithFilesNeedsConsent() throws Rejection {
+    var description = Objects.requireNonNull(world.state().node("a")).getDescription();
+    world.node("c", node -> node.setDescription(description.toBuilder().setHostname("c")));
+    mount("/srv/pg");
+    var empty = onA.build();
+    var filled = onB.clone().setFound(DataSources.newBuilder().addPaths("/srv/pg")).build();
+    var found = new FoundData(Map.of("a", empty, "b", filled, "c", filled));
+    var decision = found.amend(world.state(), List.of(spec("db").build()), dryRun(), true);
+    assertThat(decision.answer().getLossesList())
+        .singleElement()
+        .matches(Loss::getNeedsConsent)
+        .matches(loss -> loss.getText().contains("node c has such files too"));
   }
 }

@@ -15,9 +15,11 @@ import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.HolderState;
 import dev.skein.proto.v1.HoldingReport;
 import dev.skein.proto.v1.Image;
+import dev.skein.proto.v1.ImageRef;
 import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.RemoveServiceRequest;
+import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.ShareKind;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.state.ChangeSets;
@@ -356,6 +358,37 @@ class ImageRetentionTest extends OwnersWorld {
         .contains("200 MiB on node b", "--image-retention 10");
     retain(ImageRetention.ADVISED);
     assertThat(problems()).isEmpty();
+  }
+
+  private void reportDisks(String... images) {
+    var description =
+        Objects.requireNonNull(world.state().node("a")).getDescription().toBuilder()
+            .clearKeptDisks();
+    for (var image : images) {
+      description.addKeptDisksBuilder().setVolume("erp").setImage(image);
+    }
+    world.node("a", node -> node.setDescription(description));
+    world.pass(MOMENT);
+  }
+
+  @Test
+  void aPruneKeepsTheBaseOfALostDiskWhileThereMayBeBackups() throws Exception {
+    reportDisks(commit(ADMIN, false, 1, "erp:1"));
+    commit(ADMIN, false, 2, "unused:1");
+    reportDisks();
+    var prune = new ImageAdmission.Prune(List.of(digest(1), digest(2)));
+    assertThat(prune.decide(world.state()).changes()).hasSize(2);
+
+    var repository = Repository.newBuilder().setId("nas");
+    repository.getSpecBuilder().setName("nas");
+    world.change(ChangeSets.create(Kinds.REPOSITORY, repository.build()));
+    ask(ADMIN, prune);
+    assertThat(tags()).containsExactly("erp:1");
+
+    ask(
+        ADMIN,
+        new ImageAdmission.Remove(ImageRef.newBuilder().setRef("erp:1").setForce(true).build()));
+    assertThat(images()).isEmpty();
   }
 
   private void room(String name, long mebibytes) {

@@ -10,6 +10,7 @@ import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeState;
@@ -261,14 +262,21 @@ class ProjectDataTest extends StackWorld {
   }
 
   @Test
-  void severalNodesWithDataAreNamed() throws Rejection {
+  void choosingAmongCopiesOfAVolumeNeedsConsentOnce() throws Rejection {
     reports("a", List.of("data"), List.of());
     reports("b", List.of("data"), List.of());
     mount("db", "data");
-    assertThat(deployed().getWarningsList())
+    var answer = deployed();
+    assertThat(answer.getWarningsList())
         .singleElement()
         .asString()
         .contains("db goes to node a, but the volume data also has data on node b");
+    assertThat(answer.getLossesList()).map(Loss::getNeedsConsent).containsExactly(true);
+
+    removeByHand("db");
+    world.passWorking(ofSeconds(30));
+    assertThat(deployed().getLossesList()).isEmpty();
+    assertThat(nodes("db")).containsExactly("a");
   }
 
   @Test

@@ -19,6 +19,7 @@ import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.proto.v1.FailureAction;
+import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.ObjectKind;
 import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.RestartCondition;
@@ -285,8 +286,10 @@ class StackPlannerTest extends StackWorld {
     entry("work");
     deployed();
     job("work");
-    assertThat(deploy().getWarningsList())
-        .anyMatch(each -> each.contains("removed and created again"));
+    assertThat(deploy().getLossesList())
+        .singleElement()
+        .matches(Loss::getNeedsConsent)
+        .matches(loss -> loss.getText().contains("removed and created again"));
     world.settle();
     assertThat(names()).isEmpty();
     finish();

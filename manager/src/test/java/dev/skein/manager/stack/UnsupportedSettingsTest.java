@@ -37,6 +37,7 @@ final class UnsupportedSettingsTest extends StackWorld {
           task_template {container_spec {healthcheck {test: ['curl', 'localhost']}}} | begin its test with CMD
           task_template {container_spec {secrets {secret_name: 'key' file {name: 'key' mode: 400}}}} | write 0400
           task_template {container_spec {mounts {type: MOUNT_TYPE_TMPFS target: '/t' tmpfs_options {mode: 1777}}}} | write 01777
+          task_template {container_spec {mounts {type: MOUNT_TYPE_VOLUME source: 'v' target: '/v' volume_options {driver_config {name: 'rexray'}}}}} | use the driver local
           task_template {log_driver {name: 'fluentd'}}                   | --log-forward
           task_template {networks {target: 'net' aliases: 'db{{.Task.Slot}}'}} | hostname
           task_template {networks {target: 'net' driver_opts {key: 'com.docker.network.endpoint.sysctls' value: 'a=1'}}} | sysctls
@@ -57,6 +58,17 @@ final class UnsupportedSettingsTest extends StackWorld {
     drop("new");
     TextFormat.merge(setting, spec("web"));
     assertThatThrownBy(this::dryRun).hasMessageContainingAll("service web", advice);
+  }
+
+  @Test
+  void aServiceWithoutReplicasMayNameAVolumePlugin() throws Exception {
+    asContainer("backup");
+    spec("backup").getModeBuilder().getReplicatedBuilder().setReplicas(0);
+    TextFormat.merge(
+        "mounts {type: MOUNT_TYPE_VOLUME source: 'v' target: '/v' volume_options {driver_config"
+            + " {name: 'rclone'}}}",
+        container("backup"));
+    assertThat(deployed().getWarningsList()).anyMatch(it -> it.contains("driver rclone"));
   }
 
   @Test

@@ -163,7 +163,7 @@ public final class Mounts {
       checkName(mount.getSource());
     }
     var driver = mount.getVolumeOptions().getDriverConfig();
-    // As in Docker, a missing plugin fails the task, and not the rest of its stack.
+    // The leader refuses to add a plugin's volume, but a service that has one can still be updated.
     if (!isPlugin(driver.getName())) {
       checkDriver(driver.getName(), driver.getOptionsMap());
     }

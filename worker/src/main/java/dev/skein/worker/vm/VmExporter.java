@@ -24,6 +24,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /// Flattens one instant of a VM's disks in a temporary directory, and sends the files. It reads
@@ -105,13 +106,17 @@ final class VmExporter {
         var bases = ImageDisks.find(image.name(), images.hold(attempt.tag, image).layers());
         if (!source.getCheckpointId().isEmpty()) {
           try (var reading = store.checkpoints().open(source.getCheckpointId())) {
-            var disks = disks(bases, reading.checkpoint().getVolumesList());
             isPlainCopy = !reading.checkpoint().getGuest();
+            var disks =
+                disks(
+                    bases,
+                    reading.checkpoint().getVolumesList(),
+                    volume -> hasDataDisk(KeptInstant.of(reading.directory(), volume)));
             return convert(disks, image, null, reading.directory(), scratch);
           }
         }
         var all = source.getMountsList().stream().map(MountSpec::getSource).toList();
-        var disks = disks(bases, all);
+        var disks = disks(bases, all, _ -> false);
         var places = new LinkedHashSet<VmDiskFiles.Place>();
         places.add(root.isEmpty() ? new VmDiskFiles.Place("", layers) : place(root));
         for (var disk : disks) {
@@ -138,7 +143,11 @@ final class VmExporter {
   /// Lists the disks to export.
   ///
   /// @param volumes those that the instant has
-  private List<Disk> disks(List<ImageDisks.Base> bases, List<String> volumes) throws IOException {
+  /// @param wasDisk whether a volume that the service no longer mounts has a data disk in the
+  ///   instant
+  private List<Disk> disks(
+      List<ImageDisks.Base> bases, List<String> volumes, Predicate<String> wasDisk)
+      throws IOException {
     var all = new ArrayList<Disk>();
     for (var base : bases) {
       all.add(new Disk("disk" + all.size(), root, VmDiskFiles.layerFile(all.size()), base));
@@ -146,20 +155,33 @@ final class VmExporter {
     var unused = new ArrayList<>(volumes);
     for (var mount : source.getMountsList()) {
       if (!unused.remove(mount.getSource())) {
-        export.addWarnings("the checkpoint lacks volume %s".formatted(mount.getSource()));
+        // A checkpoint has all disks of its time, so this one was added later.
+        if (Vms.isKept(mount)) {
+          throw new IOException(
+              "the checkpoint lacks the boot disk's volume %s: export a later checkpoint, or the current disks"
+                  .formatted(root));
+        }
+
       } else if (!Vms.isKept(mount)) {
         var name = mount.getTarget().substring(Vms.DISK_TARGET.length());
         all.add(new Disk(name, mount.getSource(), VmDiskFiles.DATA, null));
       }
     }
-    unused.forEach(
-        name -> export.addWarnings("volume " + name + " is no disk of it now, and is left out"));
+    unused.stream()
+        .filter(wasDisk)
+        .forEach(volume -> all.add(new Disk(volume, volume, VmDiskFiles.DATA, null)));
     if (all.size() > 1 && !request.getVmdk()) {
       throw new IOException(
           "%s has %d disks, and a qcow2 file holds one: export it to an .ova file"
               .formatted(source.getName(), all.size()));
     }
     return all;
+  }
+
+  private boolean hasDataDisk(KeptInstant kept) {
+    return isPlainCopy
+        ? Files.isRegularFile(kept.data().resolve(VmDiskFiles.DATA), LinkOption.NOFOLLOW_LINKS)
+        : Files.exists(kept.disk(VmDiskFiles.DATA)) || Files.exists(kept.copiedDisk());
   }
 
   /// @param instant has `VOLUME/_data` for each of the disks' volumes

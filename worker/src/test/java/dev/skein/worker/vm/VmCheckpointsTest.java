@@ -219,6 +219,14 @@ class VmCheckpointsTest {
     assertThat(byteAt(export(mounts + "task_id: 'out'", true).get(1), 0)).isEqualTo(2);
     ContainerLab.await(() -> !snapshots("out-root").contains("export"));
     assertThat(byteAt(export(mounts + "checkpoint_id: 'out'", true).get(1), 0)).isEqualTo(1);
+    var detached = volume("out-root", "/", 0) + "checkpoint_id: 'out'";
+    assertThat(export(detached, true))
+        .as("a disk that was removed since")
+        .hasSize(2)
+        .last()
+        .satisfies(disk -> assertThat(byteAt(disk, 0)).isEqualTo(1));
+    assertThatThrownBy(() -> export(volume("other", "/", 0) + "checkpoint_id: 'out'", true))
+        .hasMessageContaining("lacks the boot disk's volume other");
     assertThatThrownBy(() -> export(mounts + "task_id: 'out'", false))
         .hasMessageContaining("has 2 disks");
     powerOff("out");

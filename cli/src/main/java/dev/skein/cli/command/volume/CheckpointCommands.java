@@ -51,7 +51,8 @@ final class CheckpointCommands {
                     GoDuration::parseWithDays)
                 .byDefault("7d"),
             Flag.string("node", "node", "Node that stores the volume, if the name is ambiguous"),
-            Flag.duration("pause-limit", "Maximum time to freeze the tasks").byDefault("10s"))
+            Flag.duration("pause-limit", "Maximum time to freeze the tasks").byDefault("10s"),
+            Confirmation.ACCEPT_LOSSES)
         .flags(VolumeJobProgress.FLAGS)
         .naming(VolumeMoveCommands.VOLUMES)
         .examples("skein volume checkpoint db", "skein volume checkpoint db.1 --name v16 --keep 2d")

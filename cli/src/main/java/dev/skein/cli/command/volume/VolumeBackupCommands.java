@@ -198,7 +198,8 @@ public final class VolumeBackupCommands {
             Flag.bool("all-lost", "Apply --lost to all down or removed nodes"),
             REPOSITORY,
             Flag.bool("dry-run", "Only show what would be restored, and where"),
-            Confirmation.FORCE)
+            Confirmation.FORCE,
+            Confirmation.ACCEPT_LOSSES)
         .flags(VolumeJobProgress.FLAGS)
         .naming(VolumeMoveCommands.VOLUMES)
         .examples(

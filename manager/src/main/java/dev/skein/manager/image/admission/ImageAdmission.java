@@ -128,6 +128,7 @@ public final class ImageAdmission {
           .clearRepositories()
           .clearBuildInputs()
           .clearHolders()
+          .clearDiskBase()
           .clearUnusedSince();
     }
 

@@ -5,6 +5,7 @@ import dev.skein.model.image.ImageName;
 import dev.skein.proto.v1.Image;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ImageTags;
+import dev.skein.state.Kinds;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.stream.Stream;
@@ -15,6 +16,8 @@ public final class ImageReferences {
   /// The users by digest, or by the full tag of a name without a digest.
   private final Map<String, String> users = new HashMap<>();
 
+  private final boolean mayHaveBackups;
+
   public ImageReferences(ClusterState state) {
     for (var service : state.services().values()) {
       if (!service.getPendingDelete()) {
@@ -24,6 +27,7 @@ public final class ImageReferences {
     }
     ServiceImages.ofStacks(state).forEach(name -> add(name, "a kept revision of a stack"));
     KeptDisks.images(state).forEach(this::add);
+    mayHaveBackups = state.objects(Kinds.REPOSITORY).size() > 0;
   }
 
   private void add(ImageName name, String user) {
@@ -40,6 +44,9 @@ public final class ImageReferences {
     return Stream.concat(Stream.of(image.getId()), ImageTags.all(image).stream())
         .flatMap(key -> Stream.ofNullable(users.get(key)))
         .findFirst()
-        .orElse(null);
+        .orElse(
+            mayHaveBackups && image.getDiskBase()
+                ? "any backup of a disk that was based on it"
+                : null);
   }
 }

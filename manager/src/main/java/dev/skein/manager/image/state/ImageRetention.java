@@ -3,7 +3,9 @@ package dev.skein.manager.image.state;
 import dev.skein.common.time.Times;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.vm.state.KeptDisks;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Image;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ImageTags;
@@ -38,6 +40,11 @@ public final class ImageRetention {
   private final Set<String> usedRepositories = new HashSet<>();
   private final Set<String> diskBases;
 
+  /// Without the bases of discarded disks, which no backup holds.
+  private final Set<String> currentBases;
+
+  private final boolean canRecordBases;
+
   private record Unused(String imageId, ImageTags.Deployed tag) {}
 
   public ImageRetention(ClusterState state) {
@@ -50,6 +57,13 @@ public final class ImageRetention {
         KeptDisks.images(state).keySet().stream()
             .map(ImageName::digest)
             .collect(Collectors.toSet());
+    currentBases =
+        state.nodes().values().stream()
+            .flatMap(node -> node.getDescription().getKeptDisksList().stream())
+            .filter(disk -> !disk.getOldCopy())
+            .map(disk -> ImageName.parse(disk.getImage()).digest())
+            .collect(Collectors.toSet());
+    canRecordBases = FeatureLevels.level(state.cluster()) >= Feature.FEATURE_SAFE_DEFAULTS_VALUE;
   }
 
   /// Returns the cluster's setting; 0 if retention is off.
@@ -137,6 +151,9 @@ public final class ImageRetention {
         && image.getDeploymentTagsCount() > 0) {
       var tag = ImageTags.all(image).getFirst();
       return ImageTags.without(image, List.of(tag)).addTags(tag).build();
+    }
+    if (!image.getDiskBase() && canRecordBases && currentBases.contains(image.getId())) {
+      return image.toBuilder().setDiskBase(true).build();
     }
     if (image.getAwaitedPushesCount() == 0) {
       return image;

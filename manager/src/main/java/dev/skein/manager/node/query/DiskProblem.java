@@ -88,9 +88,7 @@ final class DiskProblem {
                       : Math.min(amount - copies, unusedBytes(state, node, copied));
               yield List.of(
                   new Part(
-                      "unused cluster images",
-                      unused,
-                      "\"skein image prune --cluster --all\", unless a VM's backup needs one"),
+                      "unused cluster images", unused, "\"skein image prune --cluster --all\""),
                   new Part("cluster images", amount - copies - unused, ""),
                   new Part("copies of registry images", copies, ""));
             }

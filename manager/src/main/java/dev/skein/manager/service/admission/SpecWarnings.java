@@ -83,12 +83,7 @@ final class SpecWarnings {
       }
     }
     for (var mount : task.getContainerSpec().getMountsList()) {
-      var driver = mount.getVolumeOptions().getDriverConfig().getName();
-      if (Mounts.isPlugin(driver)) {
-        warnings.add(
-            "volume driver '%s' is not supported: there are no plugins, so nodes can't create the volume"
-                .formatted(driver));
-      }
+
       if (Mounts.isDockersData(mount.getSource())) {
         warnings.add(
             mount.getSource() + " has no files or logs of Skein's containers: use the socket");

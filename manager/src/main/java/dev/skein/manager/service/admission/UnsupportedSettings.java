@@ -11,6 +11,7 @@ import dev.skein.model.service.Mode;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.FileModes;
 import dev.skein.model.task.FileReference;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StackService;
@@ -36,6 +37,11 @@ final class UnsupportedSettings {
   static void check(ClusterState state, ServiceSpec before, ServiceSpec spec) throws Rejection {
     var added = in(spec);
     added.removeAll(in(before));
+    if (spec.getMode().getReplicated().hasReplicas()
+        && spec.getMode().getReplicated().getReplicas() == 0) {
+      // No task would fail, so the rest of its stack can be deployed.
+      added.removeAll(volumeDrivers(spec));
+    }
     if (!added.isEmpty()) {
       precedents(state, spec).forEach(other -> added.removeAll(in(other)));
     }
@@ -85,6 +91,7 @@ final class UnsupportedSettings {
     found.addAll(PlacementRules.unsatisfiable(task.getPlacement()));
     inVariables(container.getEnvList(), found);
     inModes(task, found);
+    found.addAll(volumeDrivers(spec));
     inNetworks(spec, found);
     inLabels(spec, found);
     return found;
@@ -110,6 +117,19 @@ final class UnsupportedSettings {
           .ifPresent(
               text -> found.add("tmpfs " + UserText.oneLine(mount.getTarget()) + ": " + text));
     }
+  }
+
+  private static List<String> volumeDrivers(ServiceSpec spec) {
+    return spec.getTaskTemplate().getContainerSpec().getMountsList().stream()
+        .map(mount -> mount.getVolumeOptions().getDriverConfig().getName())
+        .filter(Mounts::isPlugin)
+        .distinct()
+        .map(UserText::oneLine)
+        .map(driver ->
+            "the volume driver "
+                + driver
+                + " is not available: use the driver local, which also mounts NFS and CIFS")
+        .toList();
   }
 
   private static void inNetworks(ServiceSpec spec, List<String> found) {

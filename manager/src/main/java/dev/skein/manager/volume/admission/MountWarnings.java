@@ -6,6 +6,7 @@ import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.service.Mode;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.volume.DataMount;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
@@ -23,8 +24,22 @@ public final class MountWarnings {
 
   private MountWarnings() {}
 
+  /// Names the other copies of data that a claim has chosen for the service.
+  ///
   /// @param state before the change
   static List<String> of(ClusterState state, Service service) {
+    return otherCopies(state, service, false);
+  }
+
+  /// Names the data that the service writes to and that several nodes have, if no replica has used
+  /// the copy that it would get.
+  ///
+  /// @param state before the change
+  public static List<String> guessedCopies(ClusterState state, Service service) {
+    return otherCopies(state, service, true);
+  }
+
+  private static List<String> otherCopies(ClusterState state, Service service, boolean guessed) {
     var spec = service.getSpec();
     var old = state.serviceByName(spec.getName());
     var warnings = new ArrayList<String>();
@@ -41,7 +56,13 @@ public final class MountWarnings {
         var homes = data.homes();
         var chosen = homes.values().stream().map(VolumeLocator.Home::node).distinct().toList();
         var others = holders.stream().filter(node -> !chosen.contains(node)).toList();
-        if (!others.isEmpty() && !chosen.isEmpty()) {
+        var isGuess =
+            DataMount.written(spec.getTaskTemplate()).stream()
+                    .anyMatch(mount -> mount.source().equals(source))
+                && chosen.stream()
+                    .flatMap(node -> node.getVolumeClaimsList().stream())
+                    .noneMatch(claim -> claim.getVolume().equals(source));
+        if (!others.isEmpty() && !chosen.isEmpty() && isGuess == guessed) {
           warnings.add(
               "%s goes to node %s, but the %s also has data on node %s: choose with the constraint node.hostname==NAME"
                   .formatted(

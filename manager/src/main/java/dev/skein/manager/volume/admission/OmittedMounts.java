@@ -65,7 +65,7 @@ public final class OmittedMounts {
     refuse(state, spec, undeclared(spec), "backup", "-add");
   }
 
-  /// Refuses a manual checkpoint by the same rule, and returns a warning for each mount that only
+  /// Refuses a manual checkpoint by the same rule, and returns a sentence for each mount that only
   /// the backups hold. Such a mount can't also be excluded.
   public static List<String> checkManualCheckpoint(ClusterState state, ServiceSpec spec)
       throws Rejection {

@@ -168,29 +168,46 @@ public final class VolumeBackupRules {
       return List.of();
     }
     var _ = repository(state, spec.getVolumeBackup().getRepository());
+    if (!namesData(spec)) {
+      return List.of(
+          "service %s mounts no named volume, so its backups hold only anonymous volumes, if it has any"
+              .formatted(spec.getName()));
+    }
+    // The review asks for consent to a new conflict.
+    var old = state.serviceByName(spec.getName());
+    var known = old == null ? List.<String>of() : conflicts(state, old.getSpec());
+    return conflicts(state, spec).stream()
+        .filter(known::contains)
+        .map(other -> describeConflict(spec.getName(), other))
+        .toList();
+  }
+
+  /// Returns the services of the same stack that back up one of the spec's volumes differently.
+  public static List<String> conflicts(ClusterState state, ServiceSpec spec) {
+    if (!BackupSettings.isSet(spec)) {
+      return List.of();
+    }
     var volumes = VolumeLocator.volumesOf(spec.getTaskTemplate());
     var stack = Stacks.owner(spec);
-    var conflicts =
-        state.services().values().stream()
-            .filter(other -> !other.getPendingDelete())
-            .filter(other -> Stacks.owner(Kinds.SERVICE, other).equals(stack))
-            .map(Service::getSpec)
-            .filter(other -> BackupSettings.isSet(other) && !other.getName().equals(spec.getName()))
-            .filter(other ->
-                !BackupSettings.withoutExclusions(other)
-                    .equals(BackupSettings.withoutExclusions(spec)))
-            .filter(other ->
-                VolumeLocator.volumesOf(other.getTaskTemplate()).stream()
-                    .anyMatch(name -> volumes.contains(name) && !name.contains(".Service.")))
-            .map(other ->
-                ("%s and %s mount the same volume, and have different backup settings. On one"
-                        + " node only one setting applies: the first with a schedule, by name, and"
-                        + " all snapshots stay")
-                    .formatted(spec.getName(), other.getName()));
-    var unnamed =
-        "service %s mounts no named volume, so its backups hold only anonymous volumes, if it has any"
-            .formatted(spec.getName());
-    return namesData(spec) ? conflicts.toList() : List.of(unnamed);
+    return state.services().values().stream()
+        .filter(other -> !other.getPendingDelete())
+        .filter(other -> Stacks.owner(Kinds.SERVICE, other).equals(stack))
+        .map(Service::getSpec)
+        .filter(other -> BackupSettings.isSet(other) && !other.getName().equals(spec.getName()))
+        .filter(other ->
+            !BackupSettings.withoutExclusions(other).equals(BackupSettings.withoutExclusions(spec)))
+        .filter(other ->
+            VolumeLocator.volumesOf(other.getTaskTemplate()).stream()
+                .anyMatch(name -> volumes.contains(name) && !name.contains(".Service.")))
+        .map(ServiceSpec::getName)
+        .toList();
+  }
+
+  /// Says what follows if two services back up one volume differently.
+  public static String describeConflict(String service, String other) {
+    return ("%s and %s mount the same volume, and have different backup settings. On one node only"
+            + " one setting applies: the first with a schedule, by name, and all snapshots stay")
+        .formatted(service, other);
   }
 
   /// Returns the repository of that name, or the only repository if the name is empty.

@@ -56,6 +56,32 @@ record RemoteRepository(VolumeQueries questions, String self) {
     return ask(state, repository, List.of(""), repository.getResticId().isEmpty()).getResticId();
   }
 
+  /// Refuses a directory that the first node has opened if no other node that is asked finds it.
+  ///
+  /// @param repository with the id that the first node has found
+  /// @return false if there is no other node to ask
+  boolean requireShared(ClusterState state, Repository repository)
+      throws Rejection, InterruptedException {
+    var question = question(state, repository, List.of(""), false);
+    var errors = new ArrayList<String>();
+    for (var node : nodes(state).stream().limit(NODES_MAX).skip(1).toList()) {
+      try {
+        var _ = questions.ask(node, question, PATIENCE);
+        return true;
+      } catch (Rejection failed) {
+        errors.add(failed.getMessage());
+      }
+    }
+    if (errors.isEmpty()) {
+      return false;
+    }
+    throw Rejection.precondition(
+        "the nodes don't share the directory %s, so its backups would be lost with one node (%s)."
+            + " Mount a network share there on every node, or use SFTP or S3. To register it"
+            + " anyway, add --no-check",
+        repository.getSpec().getUrl(), errors.getFirst());
+  }
+
   /// Lists the snapshots in one repository or in all, with a warning for each unreadable
   /// repository.
   ///
@@ -87,12 +113,7 @@ record RemoteRepository(VolumeQueries questions, String self) {
   private VolumeAnswer ask(
       ClusterState state, Repository repository, List<String> volumes, boolean create)
       throws Rejection, InterruptedException {
-    var question = VolumeQuestion.newBuilder();
-    question
-        .getSnapshotsBuilder()
-        .setRepository(RepositoryCredentials.of(state, repository))
-        .addAllVolumes(volumes)
-        .setCreate(create);
+    var question = question(state, repository, volumes, create);
     var errors = new ArrayList<String>();
     var tries = isDirectory(repository) && !create ? NODES_MAX : 1;
     for (var node : nodes(state).stream().limit(tries).toList()) {
@@ -104,6 +125,18 @@ record RemoteRepository(VolumeQueries questions, String self) {
     }
     throw Rejection.precondition(
         "repository %s can't be opened: %s", repository.getSpec().getName(), errors.getFirst());
+  }
+
+  private static VolumeQuestion.Builder question(
+      ClusterState state, Repository repository, List<String> volumes, boolean create)
+      throws Rejection {
+    var question = VolumeQuestion.newBuilder();
+    question
+        .getSnapshotsBuilder()
+        .setRepository(RepositoryCredentials.of(state, repository))
+        .addAllVolumes(volumes)
+        .setCreate(create);
+    return question;
   }
 
   static boolean isDirectory(Repository repository) {

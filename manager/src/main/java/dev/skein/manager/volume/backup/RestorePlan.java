@@ -6,6 +6,8 @@ import static dev.skein.manager.rpc.Rejection.precondition;
 import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.ObjectLookup;
+import dev.skein.manager.review.ChangeReview;
+import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.VolumeJobRules;
 import dev.skein.manager.volume.service.VolumeFinder;
@@ -18,6 +20,8 @@ import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.Mounts;
+import dev.skein.proto.v1.Loss;
+import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.RestoreVolumeRequest;
 import dev.skein.proto.v1.VolumeClaim;
@@ -50,6 +54,9 @@ final class RestorePlan {
 
   final List<String> warnings = new ArrayList<>();
 
+  /// What needs the user's consent.
+  final List<Loss> losses = new ArrayList<>();
+
   /// A sentence for each group of a lost node that can't be restored.
   final List<String> problems = new ArrayList<>();
 
@@ -60,13 +67,16 @@ final class RestorePlan {
   private final Supplier<String> ids;
   private final VolumeJobRules rules;
   private final Instant now;
+  private final boolean mayOmitData;
 
   /// @param found the newest first
+  /// @param acceptsDataLoss whether a replica may start without a volume that its backup lacks
   RestorePlan(
       ClusterState state,
       RestoreVolumeRequest request,
       List<VolumeSnapshot> found,
       Inventories inventories,
+      boolean acceptsDataLoss,
       Supplier<String> ids,
       Instant now)
       throws Rejection {
@@ -76,6 +86,7 @@ final class RestorePlan {
     this.inventories = inventories;
     this.ids = ids;
     this.now = now;
+    this.mayOmitData = acceptsDataLoss || !ChangeReview.canRefuse(state);
     this.rules = new VolumeJobRules(state, now);
     var to = request.getTo().isEmpty() ? null : ObjectLookup.node(state, request.getTo());
     if (request.getName().isEmpty()) {
@@ -358,13 +369,18 @@ final class RestorePlan {
           VolumeGroup.replicas(claims).getFirst(), name, NodeNames.of(node), replicas(group), name);
     }
     var rest = group.volumes().stream().filter(each -> !each.equals(name)).toList();
-    if (!rest.isEmpty() && request.getPathsCount() == 0) {
-      warnings.add(
-          "%s also uses %s, which is not restored and may not match the snapshot"
-              .formatted(replicas(group), String.join(", ", rest)));
-    }
     if (has(node, List.of(name)) || !group.tasks().isEmpty()) {
       requireOverwrite(node, name);
+      if (!rest.isEmpty() && request.getPathsCount() == 0) {
+        var loss =
+            Losses.of(
+                LossType.LOSS_TYPE_DATA,
+                name,
+                "%s also uses %s, which is not restored and may not match the snapshot",
+                replicas(group),
+                String.join(", ", rest));
+        losses.addAll(ChangeReview.requireConsent(state, List.of(loss)));
+      }
       var used = group.claims().isEmpty() ? claims : group.claims();
       group =
           new VolumeGroup(node.getId(), group.volumes(), used, group.tasks(), group.obstacles());
@@ -411,6 +427,13 @@ final class RestorePlan {
     for (var name : asked) {
       if (asked.size() > chosen.size()
           && chosen.stream().noneMatch(it -> it.getVolume().equals(name))) {
+        // Not a loss of the whole request, which would hold up a lost node's other replicas.
+        if (!mayOmitData) {
+          throw precondition(
+              "the backup lacks the anonymous volume %s: to start with an empty one, run \"skein"
+                  + " volume restore --lost %s --accept-losses data\"",
+              name, name(group.nodeId()));
+        }
         names.remove(name);
         warnings.add("the backup lacks the anonymous volume %s, which starts anew".formatted(name));
       }

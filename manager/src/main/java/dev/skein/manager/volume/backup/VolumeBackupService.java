@@ -15,11 +15,13 @@ import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.model.review.Consent;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.BackupVolumeRequest;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.ForgetSnapshotRequest;
+import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.RestoreVolumeRequest;
@@ -97,12 +99,20 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     // Nothing is created at the URL of a repository that would be refused.
     var change = mutations.dryRun(state, saving(request.getRef(), asked)).changes().getFirst();
     var repository = (change.hasCreate() ? change.getCreate() : change.getUpdate()).getRepository();
+    var isShared = !RemoteRepository.isDirectory(repository);
     if (!request.getUnchecked()) {
       asked.setResticId(visits.open(state, repository));
+      var stored = state.objects(Kinds.REPOSITORY).get(repository.getId());
+      if (!isShared
+          && (stored == null || !stored.getSpec().getUrl().equals(repository.getSpec().getUrl()))) {
+        isShared =
+            visits.requireShared(
+                state, repository.toBuilder().setResticId(asked.getResticId()).build());
+      }
     }
     var done = mutations.commit(saving(request.getRef(), asked));
     var saved = SavedRepository.newBuilder().setId(done.admitted().id()).setIndex(done.index());
-    if (RemoteRepository.isDirectory(repository)) {
+    if (!isShared) {
       saved.addWarnings(
           "a directory must be a file system that all nodes share, such as NFS. On a node's own"
               + " disk, other nodes can't use it, and the backups are lost with that node");
@@ -303,6 +313,9 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     private final RestoreVolumeRequest request;
     private final List<VolumeSnapshot> snapshots;
     private final VolumeQueries.Inventories inventories;
+    private final boolean acceptsDataLoss =
+        Objects.requireNonNullElse(Consent.CURRENT.get(), Consent.DEFAULT)
+            .names(LossType.LOSS_TYPE_DATA);
     private volatile List<String> problems = List.of();
 
     Restore(
@@ -317,9 +330,10 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     @Override
     public AdmissionResult decide(ClusterState state) throws Rejection {
       var plan =
-          new RestorePlan(state, request, snapshots, inventories, ids::next, clock.instant());
+          new RestorePlan(
+              state, request, snapshots, inventories, acceptsDataLoss, ids::next, clock.instant());
       problems = plan.problems;
-      return creating(plan.jobs, plan.abandoned, plan.warnings);
+      return creating(plan.jobs, plan.abandoned, plan.warnings).withLosses(plan.losses);
     }
   }
 

@@ -7,6 +7,8 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.node.NodeNames;
+import dev.skein.manager.review.ChangeReview;
+import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.admission.OmittedMounts;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
@@ -19,6 +21,7 @@ import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.CheckpointList;
 import dev.skein.proto.v1.CheckpointVolumeRequest;
 import dev.skein.proto.v1.ClusterVolumeQuery;
+import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.RevertVolumeRequest;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.VolumeCheckpoint;
@@ -82,7 +85,7 @@ final class CheckpointRequests {
       var rules = new CheckpointRules(state, now);
       var keep = request.hasKeep() ? Times.duration(request.getKeep()) : CheckpointRules.KEEP;
       var changes = new ArrayList<Change>();
-      var warnings = new TreeSet<String>();
+      var omitted = new TreeSet<String>();
       for (var group : groups(state)) {
         var job = rules.take(ids.next(), group, request.getCheckpoint(), keep).toBuilder();
         if (request.hasPauseLimit()) {
@@ -91,10 +94,15 @@ final class CheckpointRequests {
         }
         changes.add(ChangeSets.create(Kinds.VOLUME_JOB, job.build()));
         for (var user : findUsers(state, group)) {
-          warnings.addAll(OmittedMounts.checkManualCheckpoint(state, user.getSpec()));
+          omitted.addAll(OmittedMounts.checkManualCheckpoint(state, user.getSpec()));
         }
       }
-      return new AdmissionResult("", changes, List.copyOf(warnings));
+      var losses =
+          omitted.stream()
+              .map(text -> Losses.of(LossType.LOSS_TYPE_CHECKPOINT, request.getName(), "%s", text))
+              .toList();
+      return new AdmissionResult("", changes, List.of())
+          .withLosses(ChangeReview.requireConsent(state, losses));
     }
 
     /// A stopped service has only claims, and a global one only tasks.

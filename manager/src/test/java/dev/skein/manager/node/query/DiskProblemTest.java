@@ -58,8 +58,8 @@ class DiskProblemTest {
     assertThat(problem().getRepair())
         .isEqualTo(
             "For other files, run \"du -x -h -d2 /data | sort -h | tail\" on a to see what is"
-                + " large. For unused cluster images, run \"skein image prune --cluster --all\","
-                + " unless a VM's backup needs one. Or enlarge the disk.");
+                + " large. For unused cluster images, run \"skein image prune --cluster --all\"."
+                + " Or enlarge the disk.");
 
     var spec = World.replicated("web", 0);
     spec.getTaskTemplateBuilder()

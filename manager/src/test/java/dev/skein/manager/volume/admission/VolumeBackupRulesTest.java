@@ -9,6 +9,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
+import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.plan.VolumeWorld;
@@ -122,6 +123,27 @@ class VolumeBackupRulesTest {
     assertThatThrownBy(() -> create(sharer)).hasMessageContaining("several repositories");
     sharer.getVolumeBackupBuilder().setRepository("second");
     assertThat(create(sharer)).anyMatch(warning -> warning.contains("only one setting applies"));
+  }
+
+  @Test
+  void onlyANewConflictOfSettingsNeedsConsent() throws Rejection {
+    create(backedUp("db"));
+    var sharer = backedUp("sharer");
+    sharer.getTaskTemplateBuilder().getContainerSpecBuilder().setImage("other");
+    sharer.getVolumeBackupBuilder().setSchedule("@hourly");
+    var request = CreateServiceRequest.newBuilder().setSpec(sharer).build();
+    var created =
+        admission.admit(world.state(), new Mutation.CreateService(request, "id", world.now()));
+    assertThatThrownBy(() -> Losses.requireAccepted(null, created.losses()))
+        .hasMessageContaining("--accept-losses backup");
+
+    created.changes().forEach(world::change);
+    var update =
+        UpdateServiceRequest.newBuilder().setRef("sharer").setSpec(sharer.putLabels("a", "b"));
+    var updated =
+        admission.admit(world.state(), new Mutation.UpdateService(update.build(), world.now()));
+    assertThat(updated.losses()).isEmpty();
+    assertThat(updated.warnings()).anyMatch(it -> it.contains("only one setting applies"));
   }
 
   @Test

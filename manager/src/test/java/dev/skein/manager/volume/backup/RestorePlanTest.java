@@ -11,8 +11,12 @@ import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
 import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.BackupContents;
+import dev.skein.proto.v1.Loss;
+import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.NodeVolumeNames;
 import dev.skein.proto.v1.RestoreVolumeRequest;
 import dev.skein.proto.v1.VolumeBackupConfig;
 import dev.skein.proto.v1.VolumeClaim;
@@ -35,6 +39,7 @@ class RestorePlanTest {
   private final List<VolumeSnapshot> snapshots = new ArrayList<>();
   private final Map<String, VolumeInventory> disks = new HashMap<>();
   private int ids;
+  private boolean acceptsDataLoss;
 
   /// Adds the snapshots `VOLUME@N` of a volume's group.
   private void backUp(String node, String volume, String swarm) {
@@ -63,6 +68,7 @@ class RestorePlanTest {
         request,
         snapshots,
         new Inventories(disks, Map.of()),
+        acceptsDataLoss,
         () -> "job" + ++ids,
         world.now());
   }
@@ -78,6 +84,18 @@ class RestorePlanTest {
                     job.getTargetNodeId(),
                     VolumeGroup.replicas(job.getClaimsList())))
         .toList();
+  }
+
+  private void runContainers(String node) {
+    world.node(
+        node,
+        it -> {
+          it.getDescriptionBuilder()
+              .addCapabilitiesBuilder()
+              .setName("container")
+              .setAvailable(true);
+          return it;
+        });
   }
 
   private void refused(String request, String reason) {
@@ -188,10 +206,42 @@ class RestorePlanTest {
 
     refused("name: 'log' to: 'a' overwrite: true", "uses the volumes data, log together");
     assertThat(jobs("name: 'log' overwrite: true")).containsExactly("[log@1] [log] z>z [db.1]");
-    assertThat(plan("name: 'log' overwrite: true").warnings)
+    assertThat(plan("name: 'log' overwrite: true").losses)
+        .singleElement()
+        .matches(Loss::getNeedsConsent)
+        .matches(loss -> loss.getText().contains("also uses data"));
+    assertThat(plan("name: 'log' overwrite: true paths: 'a'").losses).isEmpty();
+  }
+
+  @Test
+  void aLostReplicaStartsWithoutItsAnonymousVolumeOnlyWithConsent() throws Exception {
+    runContainers("z");
+    var spec = stateful("db", "data");
+    spec.getTaskTemplateBuilder()
+        .setRuntime("container")
+        .getContainerSpecBuilder()
+        .addMountsBuilder()
+        .setType(MountType.MOUNT_TYPE_VOLUME)
+        .setTarget("/new");
+    world.create(spec).create(stateful("other", "files")).work();
+    backUp("z", "data", "cluster");
+    backUp("z", "files", "cluster");
+    var anonymous = AnonymousVolumes.name("db.1", "/new");
+    var names = NodeVolumeNames.newBuilder().addAllWithData(List.of("data", "files", anonymous));
+    world.node("z", it -> it.setDescription(it.getDescription().toBuilder().setVolumes(names)));
+    world.work();
+    disk("a");
+    runContainers("a");
+    world.nodeState("z", NodeState.NODE_STATE_DOWN).work();
+
+    assertThat(jobs("lost_node: 'z'")).containsExactly("[files@2] [files] z>a [other.1]");
+    assertThat(plan("lost_node: 'z'").problems)
         .singleElement()
         .asString()
-        .contains("also uses data");
+        .contains(anonymous, "skein volume restore --lost z --accept-losses data");
+
+    acceptsDataLoss = true;
+    assertThat(jobs("lost_node: 'z'")).hasSize(2).contains("[data@1] [data] z>a [db.1]");
   }
 
   @Test

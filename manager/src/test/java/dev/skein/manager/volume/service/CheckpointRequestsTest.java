@@ -9,8 +9,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.common.time.Times;
+import dev.skein.manager.admission.Admission;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.plan.World;
+import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.manager.volume.plan.VolumeWorld;
@@ -24,6 +26,7 @@ import dev.skein.proto.v1.VolumeCheckpoint;
 import dev.skein.proto.v1.VolumeInventory;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.IdSource;
+import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -143,6 +146,23 @@ class CheckpointRequestsTest {
 
     world.update("app", it -> it.putLabels("skein.backup-exclude", "/media")).work();
     assertThat(take(of("app"))).hasSize(1);
+  }
+
+  @Test
+  void aMountThatOnlyBackupsHoldNeedsConsent() throws Rejection {
+    var spec = stateful("app", "files");
+    var mount = spec.getTaskTemplateBuilder().getContainerSpecBuilder().addMountsBuilder();
+    mount.setType(MountType.MOUNT_TYPE_BIND).setSource("/srv/media").setTarget("/media");
+    spec.getVolumeBackupBuilder().addInclude("/media");
+    world.create(spec).work();
+    store(world.slot("app", 1).getNodeId(), "files");
+
+    var take = new CheckpointRequests.Take(of("app").build(), found(), ids, world.now());
+    var admitted = new Admission(List::of, new SecureRandom()).admit(world.state(), take);
+
+    assertThat(admitted.warnings()).singleElement().asString().contains("lacks /media");
+    assertThatThrownBy(() -> Losses.requireAccepted(null, admitted.losses()))
+        .hasMessageContaining("--accept-losses checkpoint");
   }
 
   @Test

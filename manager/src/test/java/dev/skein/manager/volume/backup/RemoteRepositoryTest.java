@@ -1,0 +1,52 @@
+package dev.skein.manager.volume.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.skein.manager.plan.World;
+import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.manager.volume.session.VolumeQueries;
+import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.Repository;
+import dev.skein.proto.v1.VolumeAnswer;
+import dev.skein.state.IdSource;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+/// Node `z` has opened a directory repository.
+class RemoteRepositoryTest {
+  private final World world = VolumeWorld.create("z");
+  private final Set<String> sharing = new HashSet<>(Set.of("z"));
+  private final VolumeQueries questions =
+      new VolumeQueries(this::answer, new IdSource(new SplittableRandom(1)));
+
+  private CompletableFuture<Boolean> answer(String node, DispatcherMessage message) {
+    var answer = VolumeAnswer.newBuilder().setId(message.getVolumeQuestion().getId());
+    if (!sharing.contains(node)) {
+      answer.setError("this node finds no repository at /backups");
+    }
+    return CompletableFuture.completedFuture(questions.deliver(node, answer.build()));
+  }
+
+  private boolean requireShared() throws Exception {
+    var repository = Repository.newBuilder().setResticId("id");
+    repository.getSpecBuilder().setName("nas").setUrl("/backups");
+    return new RemoteRepository(questions, "z").requireShared(world.state(), repository.build());
+  }
+
+  @Test
+  void aDirectoryThatNoOtherNodeFindsIsRefused() throws Exception {
+    assertThat(requireShared()).as("a single node can't tell").isFalse();
+
+    VolumeWorld.join(world, "a");
+    VolumeWorld.join(world, "b");
+    assertThatThrownBy(this::requireShared)
+        .hasMessageContainingAll("don't share the directory /backups", "--no-check");
+
+    sharing.add("b");
+    assertThat(requireShared()).isTrue();
+  }
+}

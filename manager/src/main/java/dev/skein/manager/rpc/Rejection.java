@@ -120,4 +120,10 @@ public final class Rejection extends StatusException {
   public static Rejection outOfSequence() {
     return new Rejection(Status.Code.ABORTED, "update out of sequence");
   }
+
+  /// The state forbids the request now, but may allow it within seconds.
+  @FormatMethod
+  public static Rejection notYet(String format, Object... values) {
+    return new Rejection(Status.Code.ABORTED, format.formatted(values));
+  }
 }

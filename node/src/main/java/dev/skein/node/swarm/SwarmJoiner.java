@@ -46,7 +46,7 @@ public record SwarmJoiner(
   private static final int JOIN_SECONDS = 20;
 
   /// How long to retry unreachable managers. A manager rejects connections for some seconds when
-  /// many nodes join from one address at once.
+  /// many nodes join from one address at once, or while it finishes setting up encryption.
   private static final int ENROL_SECONDS = 8;
 
   private static final long RETRY_MS = 500;
@@ -220,7 +220,9 @@ public record SwarmJoiner(
                     503,
                     "could not reach the manager at %s: %s%s"
                         .formatted(remote, CertificateEnrolment.reason(e), portAdvice(remote)))
-                : new ApiException(400, String.valueOf(status.getDescription()));
+                : new ApiException(
+                    status.getCode() == Status.Code.ABORTED ? 503 : 400,
+                    String.valueOf(status.getDescription()));
       }
     }
     throw requireNonNull(last);

@@ -98,7 +98,7 @@ public final class TunnelRules {
       return;
     }
     if (ClusterTunnel.phase(state) != TunnelPhase.TUNNEL_PHASE_ON) {
-      throw precondition(
+      throw Rejection.notYet(
           "no other machine can join until the swarm encrypts the traffic between its nodes:%s\n"
               + "Fix that, and join again once \"skein info\" on a manager shows \"Encryption:"
               + " on\". To allow plain text instead, run %s there",

@@ -8,7 +8,6 @@ import dev.skein.cli.client.DevClusterFinder;
 import dev.skein.cli.command.dashboard.DashboardCommand;
 import dev.skein.cli.daemon.DaemonCommand;
 import dev.skein.cli.dev.DevCluster.Layout;
-import dev.skein.cli.format.Json;
 import dev.skein.cli.format.Table;
 import dev.skein.cli.framework.ArgumentParser;
 import dev.skein.cli.framework.Arguments;
@@ -23,6 +22,7 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.RoutingConfig;
+import dev.skein.proto.v1.TunnelSettings;
 import dev.skein.worker.runtime.container.ContainerRuntimeConfig;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -127,7 +127,8 @@ public final class DevCommands implements CommandProvider {
             var spec = new JsonObject();
             spec.add("Routing", ProtoJson.toJson(routing.build()));
             // Nothing leaves this machine, which need not have WireGuard.
-            Json.set(spec, "Tunnel.Enabled", false);
+            spec.add(
+                "Tunnel", ProtoJson.toJson(TunnelSettings.newBuilder().setEnabled(false).build()));
             cluster.up(
                 managers, workers, layout, spec, node -> prepare(context, node, options, page));
           }

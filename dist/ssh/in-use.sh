@@ -227,13 +227,19 @@ refused skein doctor
 says DOCKER-USER
 on 5 'iptables -D DOCKER-USER -j DROP'
 
-step "sshd and Docker's site keep their ports through a restart"
-works skein service create --detach --name greedy --publish 22:80 --publish 8090:80 --stop-signal SIGKILL \
+step "sshd and Docker's sites keep their ports through a restart"
+on 5 'docker run -d --name unlisted -p 8091:80 --stop-signal SIGKILL postgres:17 httpd -f -h /etc' >/dev/null
+works skein service create --detach --name greedy --publish 22:80 --publish 8090:80 --publish 8091:80 --stop-signal SIGKILL \
   --mount type=bind,source=/var/run/docker.sock,target=/sock "$image" httpd -f
 says reserve "Docker's socket"
 await sh -c 'skein service ps greedy | grep -q Running'
-on 5 'systemctl stop ssh; docker stop bystander; systemctl restart skein; timeout 60 sh -c "until skein service ps greedy | grep -q Running; do sleep 1; done"
-  skein doctor || true; systemctl start ssh; docker start bystander' >/dev/null || fail 'Skein has taken a port'
+await sh -c 'skein alert ls --format json | grep -q "release-port 8091/tcp n5"'
+on 5 'systemctl stop ssh; docker stop bystander unlisted; systemctl restart skein; timeout 60 sh -c "until skein service ps greedy | grep -q Running; do sleep 1; done"
+  skein doctor || true; systemctl start ssh; docker start bystander unlisted' >/dev/null || fail 'Skein has taken a port'
+refused skein node update --release-port 8091 n5
+on 5 'docker rm -f unlisted' >/dev/null
+works skein node update --release-port 8091 n5
+await sh -c '! skein node inspect n5 | grep -q 8091'
 await page 5:8090/passwd
 ssh -oControlPath=none root@10.213.0.5 true || fail 'nobody can log in'
 works skein service rm greedy

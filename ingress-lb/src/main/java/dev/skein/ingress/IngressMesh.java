@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /// One node's routing mesh: serves every published port and carries each client to a ready replica.
@@ -24,6 +25,10 @@ public interface IngressMesh extends AutoCloseable {
   /// Sets the listener for waiting clients. It gets the service's id when a client begins to wait
   /// at a port that has no replica and no other waiting client. It must not block.
   void onWaiting(Consumer<String> listener);
+
+  /// Sets the listener for each failed attempt to bind a port. It gets the port and the addresses
+  /// that were tried, none for all. It must not block.
+  void onBindFailure(BiConsumer<PortKey, Set<InetAddress>> listener);
 
   /// Makes the mesh serve exactly this table: new ports open, removed ports close, and draining
   /// replicas keep their connections but get no new ones. Ports that can't be bound are retried. A
@@ -46,8 +51,8 @@ public interface IngressMesh extends AutoCloseable {
   /// since the last call: true if none has timed out.
   Map<InetAddress, Boolean> takeConnectResults();
 
-  /// Sets the ports that are left to other programs, and closes those that are open. They count
-  /// neither as listening nor as failed. Blocks like [#apply].
+  /// Sets the ports that are left to other programs, and closes those that are open. Only those
+  /// that were reserved automatically count as failed. Blocks like [#apply].
   void reserve(List<NodePort> ports);
 
   /// Whether routes are served at this port, or would be; tasks must not be assigned it.

@@ -6,8 +6,8 @@ import java.util.Set;
 /// Which published ports this node serves.
 ///
 /// @param listening the ports that are bound
-/// @param failed the other ports that are not reserved, each with the reason and the remedy; they
-///   are retried
+/// @param failed the other ports that no setting reserves, each with the reason and the remedy;
+///   they are retried
 public record MeshStatus(Set<PortKey> listening, Map<PortKey, String> failed) {
   /// Copies both collections.
   public MeshStatus {

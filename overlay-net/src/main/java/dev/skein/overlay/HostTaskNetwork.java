@@ -51,6 +51,15 @@ public final class HostTaskNetwork implements TaskNetwork {
   private final Map<String, List<PortConfig>> attached = new HashMap<>();
   private volatile @Nullable Guard guard;
   private volatile List<NodePort> reserved = List.of();
+  private volatile Reserver reserver = (task, protocol, at) -> null;
+
+  /// Reserves a port that a task could not get, if another program has it.
+  public interface Reserver {
+    /// May block, but must not call this network.
+    ///
+    /// @return the reservation; null if there is none
+    @Nullable NodePort reserve(String taskId, Protocol protocol, InetSocketAddress at);
+  }
 
   /// Keeps strangers from the assigned ports.
   public interface Guard {
@@ -83,6 +92,10 @@ public final class HostTaskNetwork implements TaskNetwork {
   /// Sets the ports that no further task gets.
   public void reserve(List<NodePort> ports) {
     reserved = ports;
+  }
+
+  public void reserveWith(Reserver newReserver) {
+    reserver = newReserver;
   }
 
   /// The ports of all live tasks, such as `8080/tcp`.
@@ -260,12 +273,15 @@ public final class HostTaskNetwork implements TaskNetwork {
     }
     var reservation =
         NodePorts.find(reserved, port.getProtocol(), number, Ports.address(port).stream().toList());
+    var reason = reservation == null ? refusal(port.getProtocol(), place(port, number)) : null;
+    if (reason != null) {
+      reservation = reserver.reserve(taskId, port.getProtocol(), place(port, number));
+    }
     if (reservation != null) {
       throw new NetworkRejection(
           "port %s of this node is %s: publish another port"
               .formatted(name(port, number), NodePorts.reservation(reservation)));
     }
-    var reason = refusal(port.getProtocol(), place(port, number));
     if (reason != null) {
       if (!everyAddress) {
         requireAddress();

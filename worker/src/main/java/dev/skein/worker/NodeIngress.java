@@ -30,6 +30,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
@@ -195,6 +196,11 @@ final class NodeIngress {
       reserved = ports;
       mesh.reserve(ports);
     }
+  }
+
+  /// See [IngressMesh#onBindFailure].
+  void onBindFailure(BiConsumer<PortKey, Set<InetAddress>> listener) {
+    mesh.onBindFailure(listener);
   }
 
   /// The ports that the mesh has bound, such as `8080/tcp`.

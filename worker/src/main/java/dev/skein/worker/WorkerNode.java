@@ -6,7 +6,6 @@ import dev.skein.host.file.DiskCaches;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.oci.NodeImages;
 import dev.skein.host.process.Threads;
-import dev.skein.ingress.process.ProxyDirectory;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.network.Networks;
 import dev.skein.overlay.HostTaskNetwork;
@@ -41,7 +40,6 @@ import dev.skein.worker.image.store.RegistryDownload;
 import dev.skein.worker.local.InProcessGrpcServer;
 import dev.skein.worker.local.JoinedNetworksService;
 import dev.skein.worker.local.NetworkDoctorService;
-import dev.skein.worker.neighbour.HostSurvey;
 import dev.skein.worker.route.EncryptedRecord;
 import dev.skein.worker.transfer.NodeTransfers;
 import dev.skein.worker.transfer.TransferConfig;
@@ -88,9 +86,7 @@ public final class WorkerNode implements AutoCloseable {
   private final Tunnel tunnel;
   private final TunnelKeyCopy tunnelKey;
   private final HostTaskNetwork hostPorts;
-  private final HostSurvey survey;
-  private final ProxyDirectory proxyDirectory;
-  private final PeriodicWork surveyor;
+  private final HostPortKeeper portKeeper;
   private final NodeNetworks networks;
   private final TunnelCapability tunnelCapability;
   private final InProcessGrpcServer local;
@@ -147,9 +143,6 @@ public final class WorkerNode implements AutoCloseable {
             runtimes.volumes(), config.nodeId(), config.directory().resolve("has-volumes"));
     hostPorts =
         new HostTaskNetwork(address, config.everyAddress(), config.random(), this::isMeshPort);
-    survey = config.newSurvey();
-    proxyDirectory = NodeMesh.proxyDirectory(config.directory());
-    surveyor = new PeriodicWork("host-survey", HostSurvey.PERIOD::toNanos, this::surveyAgain);
     var wireGuard = System.getenv().getOrDefault("SKEIN_WIREGUARD", "");
     networks =
         new NodeNetworks(
@@ -194,6 +187,7 @@ public final class WorkerNode implements AutoCloseable {
             blocking,
             config.nanoTime(),
             this::noteUnserved);
+    portKeeper = new HostPortKeeper(config, hostPorts, ingress, agent, this::surveyed);
     floating =
         new NodeFloatingAddress(
             Namespace.HOST,
@@ -322,7 +316,7 @@ public final class WorkerNode implements AutoCloseable {
   private void takeOver(WorkerConfig config, ManagerConnector connector, AgentListener listener) {
     try {
       networks.serveNames();
-      surveyHost();
+      portKeeper.prepare();
       networks.readFirewall();
       engine.load(FileJournal.savedManagers(config.directory().resolve(JOURNAL)).getTaskFirewall());
       ingress.restoreRoutes();
@@ -358,7 +352,7 @@ public final class WorkerNode implements AutoCloseable {
       made.hooks().checkDiskWith(checker::diskFails);
       made.hooks().whenAlone(() -> blocking.execute(tunnelKey::restore));
       made.start();
-      surveyor.start();
+      portKeeper.start();
     } catch (IOException e) {
       agent.future().completeExceptionally(e);
       // A daemon that ends and is restarted is better than tasks without one.
@@ -382,6 +376,9 @@ public final class WorkerNode implements AutoCloseable {
     if (message.hasFloating() && !leaving) {
       floating.follow(message.getFloating());
     }
+    if (message.hasNode()) {
+      portKeeper.release(message.getNode().getSpec().getReleasedPortsList());
+    }
     ingress.received(message);
     volumes.received(message);
     if (message.hasAccepted()) {
@@ -403,17 +400,7 @@ public final class WorkerNode implements AutoCloseable {
     }
   }
 
-  /// Returns whether anything has changed.
-  private boolean surveyHost() {
-    var changed =
-        survey.refresh(hostPorts::given, ingress::listening, NodeMesh.proxies(proxyDirectory));
-    hostPorts.reserve(survey.reserved());
-    ingress.reserve(survey.reserved());
-    return changed;
-  }
-
-  private void surveyAgain() {
-    var changed = surveyHost();
+  private void surveyed(boolean changed) {
     if (tunnelCapability.refresh() || changed) {
       describeAnew();
     }
@@ -479,7 +466,7 @@ public final class WorkerNode implements AutoCloseable {
     description.setBoot(reboot.describe());
     ingress.describe(description);
     checker.describe(description);
-    description.setHost(survey.host());
+    description.setHost(portKeeper.describe());
     return description.build();
   }
 
@@ -614,7 +601,7 @@ public final class WorkerNode implements AutoCloseable {
   public void close() {
     ingress.stopApplying();
     watcher.stop();
-    surveyor.stop();
+    portKeeper.stop();
     meter.stop();
     checker.stop();
     imageCollector.stop();
@@ -630,7 +617,7 @@ public final class WorkerNode implements AutoCloseable {
     engine.close();
     Threads.join(takeover);
     agent.tell(Agent::close);
-    survey.close();
+    portKeeper.close();
     tunnelKey.close();
     ingress.stopProbing();
     forwarder.close();

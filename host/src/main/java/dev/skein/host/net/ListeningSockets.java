@@ -48,9 +48,25 @@ public final class ListeningSockets {
 
   /// Those of the listeners that this process holds itself.
   public static List<Listener> heldBy(long pid, List<Listener> listeners) {
+    return heldBy(pid, listeners, DESCRIPTORS_MAX);
+  }
+
+  /// Works like [#heldBy(long, List)], and searches up to this many descriptors.
+  public static List<Listener> heldBy(long pid, List<Listener> listeners, int descriptorsMax) {
     var held = new HashSet<String>();
-    addDescriptors(pid, held);
+    addDescriptors(pid, held, descriptorsMax);
     return listeners.stream().filter(each -> held.contains(each.target)).toList();
+  }
+
+  /// Those of the listeners that this user has opened.
+  public static List<Listener> openedBy(long uid, List<Listener> listeners) {
+    var targets = new HashSet<String>();
+    for (var protocol : List.of("tcp", "udp")) {
+      rows(ProcessHandle.current().pid(), protocol).stream()
+          .filter(row -> row.get(7).equals(Long.toString(uid)))
+          .forEach(row -> targets.add(target(row)));
+    }
+    return listeners.stream().filter(each -> targets.contains(each.target)).toList();
   }
 
   /// The TCP addresses of a process and its descendants. Leaves out what it can't read, such as the
@@ -59,7 +75,7 @@ public final class ListeningSockets {
     var held = new HashSet<String>();
     ProcessHandle.of(pid).stream()
         .flatMap(process -> Stream.concat(Stream.of(process), process.descendants()))
-        .forEach(process -> addDescriptors(process.pid(), held));
+        .forEach(process -> addDescriptors(process.pid(), held, DESCRIPTORS_MAX));
     return listeners(pid, "tcp").stream()
         .filter(each -> held.contains(each.target))
         .map(Listener::address)
@@ -67,7 +83,18 @@ public final class ListeningSockets {
   }
 
   private static List<Listener> listeners(long pid, String protocol) {
-    var found = new ArrayList<Listener>();
+    return rows(pid, protocol).stream()
+        .map(row -> new Listener(protocol, address(row.get(1)), target(row)))
+        .toList();
+  }
+
+  private static String target(List<String> row) {
+    return "socket:[" + row.get(9) + "]";
+  }
+
+  /// The kernel's rows for the sockets that listen.
+  private static List<List<String>> rows(long pid, String protocol) {
+    var found = new ArrayList<List<String>>();
     for (var table : List.of(protocol, protocol + "6")) {
       try (var lines = Files.lines(Path.of("/proc/" + pid + "/net", table))) {
         var rows = lines.skip(1).map(line -> List.of(line.strip().split(" +")));
@@ -76,9 +103,7 @@ public final class ListeningSockets {
             protocol.equals("tcp")
                 ? rows.takeWhile(fields -> fields.get(3).equals(LISTEN))
                 : rows.filter(fields -> fields.get(3).equals(UNCONNECTED));
-        listening
-            .map(row -> new Listener(protocol, address(row.get(1)), "socket:[" + row.get(9) + "]"))
-            .forEach(found::add);
+        listening.forEach(found::add);
       } catch (IOException | UncheckedIOException e) {
         // The process has ended, or the kernel has no IPv6.
       }
@@ -86,9 +111,9 @@ public final class ListeningSockets {
     return found;
   }
 
-  private static void addDescriptors(long pid, Set<String> targets) {
+  private static void addDescriptors(long pid, Set<String> targets, int descriptorsMax) {
     try (var descriptors = Files.list(Path.of("/proc/" + pid + "/fd"))) {
-      descriptors.limit(DESCRIPTORS_MAX).forEach(link -> targets.add(target(link)));
+      descriptors.limit(descriptorsMax).forEach(link -> targets.add(target(link)));
     } catch (IOException | UncheckedIOException e) {
       // The process has ended, or belongs to another user.
     }

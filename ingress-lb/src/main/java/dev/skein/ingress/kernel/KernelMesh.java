@@ -32,6 +32,7 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -346,6 +347,11 @@ public final class KernelMesh implements IngressMesh {
   @Override
   public void onWaiting(Consumer<String> listener) {
     proxy.onWaiting(listener);
+  }
+
+  @Override
+  public void onBindFailure(BiConsumer<PortKey, Set<InetAddress>> listener) {
+    proxy.onBindFailure(listener);
   }
 
   @Override

@@ -12,6 +12,7 @@ import dev.skein.ingress.balance.TaskConnectionTable;
 import dev.skein.ingress.socket.DescriptorBudget;
 import dev.skein.ingress.socket.LocalAddresses;
 import dev.skein.proto.v1.HttpCounters;
+import dev.skein.proto.v1.NodePort;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.SessionAffinity;
 import io.netty.util.concurrent.Future;
@@ -23,6 +24,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -48,6 +50,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
   private volatile PublishedPort port;
   private volatile AllowedClients allowed;
   private volatile @Nullable String failure;
+  private volatile Consumer<Set<InetAddress>> bindFailed = addresses -> {};
   private volatile boolean closed;
   private volatile boolean warned;
   private volatile long warnedNanos;
@@ -146,9 +149,14 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
     return failure;
   }
 
-  /// Whether the port is left to another program.
-  boolean isReserved() {
-    return false;
+  /// Why the port is left to another program; null if it is not.
+  @Nullable NodePort reservation() {
+    return null;
+  }
+
+  /// @param listener gets the addresses that were tried, none for all
+  final void onBindFailure(Consumer<Set<InetAddress>> listener) {
+    bindFailed = listener;
   }
 
   /// @param http the HTTP proxy's counters of all ports and routes
@@ -252,8 +260,8 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
       return;
     }
     cancelRetry();
+    var at = places();
     try {
-      var at = places();
       bind(at);
       if (at != null && !addresses.isEmpty()) {
         followAddresses(at);
@@ -266,6 +274,7 @@ abstract sealed class PortListener permits TcpListener, UdpListener, UnservedPor
           "port %s cannot be bound: %s; %s (it is tried again)"
               .formatted(key, e.getMessage(), remedy());
       retryLater();
+      bindFailed.accept(at == null ? Set.of() : at);
     }
   }
 

@@ -30,11 +30,13 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -69,6 +71,7 @@ public final class ProxyMesh implements IngressMesh {
 
   private volatile Consumer<String> drained = task -> {};
   private volatile Consumer<String> waiting = service -> {};
+  private volatile BiConsumer<PortKey, Set<InetAddress>> bindFailed = (port, addresses) -> {};
 
   /// Completes when the ports of the routes follow their latest settings.
   private volatile CompletableFuture<Void> rebound = CompletableFuture.completedFuture(null);
@@ -97,6 +100,11 @@ public final class ProxyMesh implements IngressMesh {
   @Override
   public void onWaiting(Consumer<String> listener) {
     waiting = listener;
+  }
+
+  @Override
+  public void onBindFailure(BiConsumer<PortKey, Set<InetAddress>> listener) {
+    bindFailed = listener;
   }
 
   @Override
@@ -174,8 +182,8 @@ public final class ProxyMesh implements IngressMesh {
     applyAgain();
   }
 
-  private boolean isReserved(PortKey key, Set<InetAddress> addresses) {
-    return NodePorts.find(reserved, key.protocol(), key.port(), addresses) != null;
+  private @Nullable NodePort reservation(PortKey key, Set<InetAddress> addresses) {
+    return NodePorts.find(reserved, key.protocol(), key.port(), addresses);
   }
 
   @Override
@@ -221,11 +229,15 @@ public final class ProxyMesh implements IngressMesh {
       }
       if (failure == null) {
         listening.add(listener.key);
-      } else if (!listener.isReserved()) {
+      } else if (!isLeftOnPurpose(listener.reservation())) {
         failed.put(listener.key, failure);
       }
     }
     return new MeshStatus(listening, failed);
+  }
+
+  private static boolean isLeftOnPurpose(@Nullable NodePort reservation) {
+    return reservation != null && !NodePorts.isAutomatic(reservation);
   }
 
   @Override
@@ -279,7 +291,8 @@ public final class ProxyMesh implements IngressMesh {
     var closing = new ArrayList<CompletableFuture<Void>>();
     for (var listener : List.copyOf(listeners.values())) {
       if (!listener.addresses.equals(wanted.get(listener.key))
-          || listener.isReserved() != isReserved(listener.key, listener.addresses)) {
+          || !Objects.equals(
+              listener.reservation(), reservation(listener.key, listener.addresses))) {
         listeners.remove(listener.key);
         closing.add(listener.close());
         listener.dropEndpoints(tasks);
@@ -295,12 +308,14 @@ public final class ProxyMesh implements IngressMesh {
     var loop = loops.get(turn++ % loops.size());
     var listener = listener(port, loop);
     listener.pool.avoid(lost);
+    listener.onBindFailure(addresses -> bindFailed.accept(listener.key, addresses));
     return listener;
   }
 
   private PortListener listener(PublishedPort port, MeshLoop loop) {
-    if (isReserved(port.key(), port.addresses())) {
-      return new UnservedPort(port, config, loop, descriptors, null);
+    var reservation = reservation(port.key(), port.addresses());
+    if (reservation != null) {
+      return new UnservedPort(port, config, loop, descriptors, reservation);
     }
     if (!Epoll.isAvailable()) {
       return new UnservedPort(port, config, loop, descriptors, noEpoll(port.key()));

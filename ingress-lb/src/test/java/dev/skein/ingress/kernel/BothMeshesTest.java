@@ -352,4 +352,15 @@ class BothMeshesTest {
 
     assertThat(site.first.ask()).startsWith("far");
   }
+
+  @Test
+  void anAutomaticallyReservedPortIsClosedAndNamesTheCommandThatReleasesIt() throws Exception {
+    var port = site.first.mesh.status().listening().iterator().next();
+    var reservation = NodePorts.parse(port.toString()).getFirst().toBuilder().setId("1");
+
+    site.first.mesh.reserve(List.of(reservation.build()));
+
+    assertThat(site.first.mesh.status().failed().get(port)).contains("--release-port " + port);
+    assertThatIOException().isThrownBy(site.first::ask).withMessageContaining("refused");
+  }
 }

@@ -94,16 +94,22 @@ final class HostWarnings {
     var reserving = new ArrayList<Node>();
     var busy = new ArrayList<Node>();
     for (var node : nodes) {
-      if (isReserved(node, port)) {
-        reserving.add(node);
+      var reservation = find(node, NodeHost::getReservedPortsList, port);
+      if (reservation != null) {
+        (NodePorts.isAutomatic(reservation) ? busy : reserving).add(node);
       } else if (find(node, NodeHost::getBusyPortsList, port) != null) {
         busy.add(node);
       }
     }
     if (!busy.isEmpty()) {
       warnings.add(
-          "another program has port %1$s%2$s on %3$s, and Skein will take the port as soon as it is free, even while that program only restarts: to keep it for the program, add \"reserved-port: [%1$s]\" to /etc/skein/daemon.yaml there and restart the daemon"
-              .formatted(name, remark, names(busy)));
+          "another program has port %s%s on %s, so it stays reserved there and Skein doesn't serve it: to hand it over, stop that program and run %s"
+              .formatted(
+                  name,
+                  remark,
+                  names(busy),
+                  NodePorts.releaseCommand(
+                      name, busy.size() == 1 ? NodeNames.of(busy.getFirst()) : "NODE")));
     }
     if (!reserving.isEmpty() && isNew) {
       var isSshd =

@@ -19,6 +19,7 @@ import dev.skein.manager.volume.plan.DrainMovePlanner;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.node.NodePorts;
 import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeAvailability;
@@ -176,6 +177,12 @@ record NodeAdmission(Supplier<List<PeerStatus>> peers) {
               + " leave --ephemeral out");
     }
     DurationRules.check("drain-deadline", spec.getDrainDeadline());
+    if (spec.getReleasedPortsCount() > NodePorts.LISTED_MAX
+        || !spec.getReleasedPortsList().stream().allMatch(NodePorts::isId)) {
+      throw invalid(
+          "ReleasedPorts takes at most %d IDs from the node's Description.Host.ReservedPorts",
+          NodePorts.LISTED_MAX);
+    }
   }
 
   private void checkDemotion(ClusterState state, Node node) throws Rejection {

@@ -27,6 +27,7 @@ import dev.skein.manager.service.query.CronJobProblems;
 import dev.skein.manager.service.query.DuplicateMacs;
 import dev.skein.manager.service.query.MemoryKills;
 import dev.skein.manager.service.query.PortProblems;
+import dev.skein.manager.service.query.ReservedPortProblems;
 import dev.skein.manager.service.query.ServiceProblems;
 import dev.skein.manager.stack.StopStartProblems;
 import dev.skein.manager.stack.query.StackProblems;
@@ -56,6 +57,7 @@ public final class ProblemFinder {
       List.of(
           NodeProblems::of,
           HostProblems::of,
+          ReservedPortProblems::of,
           LanParentProblems::of,
           LogForwardingProblems::of,
           TunnelProblems::of,

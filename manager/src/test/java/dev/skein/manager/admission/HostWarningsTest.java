@@ -5,20 +5,26 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.TextFormat;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.World;
+import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.NodeHost;
+import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import java.security.SecureRandom;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Services beside the other programs of the nodes, with the real planners.
 class HostWarningsTest {
   private static final String BUSY = "busy_ports {protocol: 'tcp' port: 80 address: '0.0.0.0'}";
   private static final String RESERVED = "reserved_ports {protocol: 'tcp' port: 80}";
+  private static final String AUTOMATIC =
+      "reserved_ports {protocol: 'tcp' port: 80 id: '0123456789abcdef'}";
   private static final String PORT =
       "endpoint_spec {ports {target_port: 80 published_port: 80 %s}}";
   private static final String ON_BRIDGE =
@@ -48,6 +54,9 @@ class HostWarningsTest {
 
   private List<String> create(String name, String text) throws Exception {
     var spec = World.replicated(name, 1);
+    if (text.startsWith("mode")) {
+      spec.clearMode();
+    }
     TextFormat.merge(text, spec);
     spec.getTaskTemplateBuilder().getContainerSpecBuilder().addCommand("true");
     var request = CreateServiceRequest.newBuilder().setSpec(spec).build();
@@ -70,12 +79,47 @@ class HostWarningsTest {
         .satisfiesExactly(
             busy ->
                 assertThat(busy)
-                    .contains(
-                        "80/tcp on node n1", "as soon as it is free", "reserved-port: [80/tcp]"),
+                    .contains("80/tcp on node n1", "stays reserved", "--release-port 80/tcp n1"),
             reserved ->
                 assertThat(reserved).contains("another program on node n2, so only the other"));
     assertThat(update("labels {key: 'a' value: 'b'}")).isEmpty();
     assertThat(update("task_template {force_update: 1}")).singleElement().asString().contains("n1");
+  }
+
+  private List<String> repairs() {
+    return ProblemFinder.ofState(world.state(), world.now()).stream()
+        .filter(problem -> problem.getId().startsWith("port-reserved/"))
+        .map(Problem::getRepair)
+        .toList();
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "endpoint_spec {ports {target_port: 80 published_port: 80}}",
+        "routes {host: 'a.test' target_port: 80}",
+        "mode {global {}} endpoint_spec {ports {target_port: 80 published_port: 80 publish_mode:"
+            + " PUBLISH_MODE_HOST}}"
+      })
+  void anAutomaticReservationIsAProblemWhileItKeepsAPortClosed(String spec) throws Exception {
+    host("n1", AUTOMATIC);
+    assertThat(repairs()).isEmpty();
+
+    assertThat(create("web", spec)).singleElement().asString().contains("--release-port 80/tcp n1");
+    assertThat(repairs()).singleElement().asString().contains("--release-port 80/tcp n1");
+
+    host("n1", RESERVED + AUTOMATIC);
+    assertThat(repairs()).isEmpty();
+  }
+
+  @Test
+  void aHostModePortIsAProblemOnlyWhileAReplicaHasNoNode() throws Exception {
+    host("n1", AUTOMATIC);
+    create("web", IN_HOST_MODE);
+    assertThat(repairs()).isEmpty();
+
+    update("mode {replicated {replicas: 2}}");
+    assertThat(repairs()).hasSize(1);
   }
 
   @Test

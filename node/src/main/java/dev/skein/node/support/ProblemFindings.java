@@ -73,6 +73,7 @@ final class ProblemFindings {
           finding("routes", problem, isFailing);
       case PROBLEM_TYPE_BACKUP_FAILED ->
           finding(problem.getService().isEmpty() ? "backup" : "volume backups", problem, true);
+      case PROBLEM_TYPE_PORT_RESERVED -> finding("reserved ports", problem, false);
       case PROBLEM_TYPE_REPOSITORY_FAILING -> finding("repositories", problem, true);
       case PROBLEM_TYPE_VOLUME_JOB_STUCK -> finding("volume jobs", problem, false);
       default -> finding(Problems.word(problem.getType()).replace('-', ' '), problem, isFailing);

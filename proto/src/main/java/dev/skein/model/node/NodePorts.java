@@ -22,6 +22,7 @@ public final class NodePorts {
   public static final String UDP = "udp";
 
   private static final Pattern SETTING = Pattern.compile("([0-9]{1,5})(?:/(tcp|udp))?");
+  private static final Pattern ID = Pattern.compile("[0-9a-f]{16}");
   private static final int PORT_MAX = 65_535;
 
   private NodePorts() {}
@@ -62,6 +63,7 @@ public final class NodePorts {
         .sorted(
             Comparator.comparingInt(NodePort::getPort)
                 .thenComparing(NodePort::getProtocol)
+                .thenComparing(NodePorts::isAutomatic)
                 .thenComparing(NodePort::getSshd)
                 .thenComparing(NodePort::getAddress))
         .limit(LISTED_MAX)
@@ -98,8 +100,34 @@ public final class NodePorts {
     return port.getPort() + "/" + port.getProtocol() + (port.getSshd() ? " (sshd)" : "");
   }
 
+  /// Whether the port is reserved because another program had it when the node wanted it.
+  public static boolean isAutomatic(NodePort port) {
+    return !port.getId().isEmpty();
+  }
+
+  /// Whether the text has the form of an automatic reservation's id.
+  public static boolean isId(String text) {
+    return ID.matcher(text).matches();
+  }
+
+  /// The command that ends an automatic reservation, in quotes.
+  ///
+  /// @param port such as `80/tcp`
+  public static String releaseCommand(String port, String node) {
+    return "\"skein node update --release-port %s %s\"".formatted(port, node);
+  }
+
   /// Ends the sentence "The port is …".
   public static String reservation(NodePort port) {
+    return reservation(port, "NODE");
+  }
+
+  /// Works like [#reservation(NodePort)], with the node's name.
+  public static String reservation(NodePort port, String node) {
+    if (isAutomatic(port)) {
+      return "reserved for another program that was using it (to hand it over, stop that program and run %s)"
+          .formatted(releaseCommand(text(port), node));
+    }
     return port.getSshd() ? "reserved for sshd" : "reserved by the daemon's setting reserved-port";
   }
 }

@@ -94,11 +94,13 @@ class GeneratedFieldsTest {
     exempt("the volume seeds cover it", "NodeSpec.", "move_volumes");
     exempt("the seeds with ordinary services cover it", "NodeSpec.", "ephemeral ephemeral_after");
     exempt("it is only displayed", "NodeSpec.", "name");
+    exempt("only the worker reads it", "NodeSpec.", "released_ports");
     exempt(
         "it is only displayed, or reported as a problem",
         "NodeDescription.",
         """
         engine.engine_version capabilities.reason firewall host.busy_ports host.networks
+        host.reserved_ports.id
         host.other_docker_socket checks.conditions.second_disk outdated_volumes\
         """);
     exempt("only the leader sets it", "NodeDescription.checks.conditions.", "since until");

@@ -10,6 +10,9 @@ import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.TestCluster;
 import dev.skein.testcluster.TestNode;
 import java.io.IOException;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -314,6 +317,47 @@ final class ServiceStoryTest {
 
   @Test
   @Order(13)
+  void aPortThatAnotherProgramHadStaysReservedUntilItIsReleased() throws Exception {
+    var w1 = CLUSTER.node("w1");
+    var address = InetAddress.ofLiteral(w1.address());
+    var release =
+        words("node update --release-port 9091 --release-port 9092/udp --release-port 9093/tcp w1");
+    try (var _ = new ServerSocket(9091, 1, address);
+        var _ = new DatagramSocket(9092, address);
+        var _ = new ServerSocket(9093, 1, address)) {
+      cli.ok(
+          words(
+              """
+              service create --detach --name greedy --constraint node.hostname==w1 --restart-delay 0s
+                -p 9091:80 -p 9092:53/udp -p published=9093,target=81,mode=host --process -- skein whoami
+              """));
+      Await.soon(
+          "the problem names the command",
+          () ->
+              assertThat(cli.ok("alert", "ls", "--format", "json"))
+                  .contains("9091/tcp --release-port 9092/udp --release-port 9093/tcp w1"));
+      assertThat(cli.fails(release)).contains("still listens on 9091/tcp, 9092/udp, 9093/tcp");
+    }
+
+    // As in a reboot, the daemon starts before the program.
+    w1.kill();
+    w1.start();
+    Await.soon("w1 serves its other ports", () -> Http.whoami(w1.address(), WEB));
+    try (var _ = new ServerSocket(9091, 1, address);
+        var _ = new DatagramSocket(9092, address)) {
+      assertThat(cli.ok("service", "ps", "--no-trunc", "greedy")).contains("--release-port 9093");
+    }
+
+    cli.ok(release);
+    Await.soon(
+        "w1 serves the ports",
+        () -> assertThat(Http.whoami(w1.address(), 9091).get("Node")).isEqualTo("w1"));
+    assertThat(cli.ok("node", "inspect", "--pretty", "w1")).doesNotContain("--release-port");
+    cli.ok("service", "rm", "greedy");
+  }
+
+  @Test
+  @Order(14)
   void aRemovedServiceLeavesNothing() throws Exception {
     cli.ok("service", "rm", "web");
     Await.soon(

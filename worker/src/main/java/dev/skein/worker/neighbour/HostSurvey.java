@@ -89,13 +89,13 @@ public final class HostSurvey implements AutoCloseable {
     var beside =
         all.stream().filter(this::matters).filter(each -> !tasks.contains(text(each))).toList();
     var others = beside.stream().filter(each -> !mesh.contains(text(each))).toList();
-    var listening = sshd.among(beside).stream().map(HostSurvey::port).toList();
+    var listening = sshd.among(beside).stream().map(PortReservations::toPort).toList();
     var ofSshd = sshd.reserved(listening, nanoTime.getAsLong()).stream().filter(this::isHere);
     var before = host;
     host =
         NodeHost.newBuilder()
             .addAllReservedPorts(NodePorts.listed(Stream.concat(setting.stream(), ofSshd)))
-            .addAllBusyPorts(NodePorts.listed(others.stream().map(HostSurvey::port)))
+            .addAllBusyPorts(NodePorts.listed(others.stream().map(PortReservations::toPort)))
             .addAllNetworks(networks())
             .setOtherDockerSocket(dockerSocket.isAnothers())
             .build();
@@ -105,20 +105,16 @@ public final class HostSurvey implements AutoCloseable {
   /// The managers store each change, so ports that the kernel has probably chosen are left out.
   private boolean matters(ListeningSockets.Listener listener) {
     var isServer = onlyAddress == null && listener.protocol().equals(NodePorts.TCP);
-    return (isServer || listener.address().getPort() < EPHEMERAL_MIN) && isHere(port(listener));
+    return (isServer || listener.address().getPort() < EPHEMERAL_MIN)
+        && isHere(PortReservations.toPort(listener));
   }
 
   private boolean isHere(NodePort port) {
     return onlyAddress == null || NodePorts.covers(port, onlyAddress);
   }
 
-  private static NodePort port(ListeningSockets.Listener listener) {
-    var at = listener.address();
-    return NodePorts.of(listener.protocol(), at.getAddress(), at.getPort());
-  }
-
   private static String text(ListeningSockets.Listener listener) {
-    return NodePorts.text(port(listener));
+    return NodePorts.text(PortReservations.toPort(listener));
   }
 
   private List<String> networks() {

@@ -61,11 +61,9 @@ final class ClusterSetup {
   ///
   /// @param nodes machines of the cluster that may have the package
   void install(Packages packages, String version, List<Machine> nodes) throws IOException {
-    var ports =
-        PortOffers.make(context, plan.places().stream().map(Place::machine).toList(), progress);
-    var setup = new PackageSetup(context, survey, ports.reserved());
+    var setup = new PackageSetup(context, survey);
     setup.install(packages, version, places.keySet(), nodes);
-    warnings.addAll(ports.warnings());
+    plan.places().forEach(place -> warnings.addAll(place.machine().routePortWarnings()));
     warnings.addAll(setup.warnings());
   }
 

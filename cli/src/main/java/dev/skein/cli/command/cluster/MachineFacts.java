@@ -42,10 +42,13 @@ record MachineFacts(String name, Map<String, String> report) {
     return Stream.of(texts).flatMap(text -> NumericAddress.parse(text).stream());
   }
 
-  /// The ports of other programs, such as `80/tcp`, except sshd's, which a daemon always spares.
-  List<String> usedPorts() {
+  /// Warns of each default port of routes that another program uses.
+  List<String> routePortWarnings() {
     return Stream.of(text("used").split(" "))
-        .filter(port -> port.matches("\\d+/(tcp|udp)") && !port.equals(text("sshd")))
+        .filter(List.of("80/tcp", "443/tcp")::contains)
+        .map(port ->
+            "%s: %s is used by another program: stop it before you add a route, or this node can't serve routes there"
+                .formatted(name(), port))
         .toList();
   }
 

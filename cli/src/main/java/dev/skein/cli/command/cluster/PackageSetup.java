@@ -24,13 +24,10 @@ public final class PackageSetup {
   private final CommandContext context;
   private final Map<Machine, MachineFacts> facts;
   private final MachineProgress progress;
-  private final Map<String, List<String>> reserved;
   private final Queue<String> warnings = new ConcurrentLinkedQueue<>();
 
-  /// @param reserved the ports to reserve for other programs, by the machines' names
-  PackageSetup(CommandContext context, MachineSurvey survey, Map<String, List<String>> reserved) {
+  PackageSetup(CommandContext context, MachineSurvey survey) {
     this.context = context;
-    this.reserved = reserved;
     facts = survey.facts();
     progress = survey.progress();
   }
@@ -57,7 +54,7 @@ public final class PackageSetup {
     try (var packages = new Packages(packagePath)) {
       var survey = MachineSurvey.take(context, List.of(machine), Map.of());
       var known = Objects.requireNonNull(survey.facts().get(machine));
-      var setup = new PackageSetup(context, survey, Map.of());
+      var setup = new PackageSetup(context, survey);
       if (known.isNode()) {
         setup.install(packages, "", Set.of(), List.of());
       } else if (known.ownProblem().isEmpty()) {
@@ -100,8 +97,7 @@ public final class PackageSetup {
     if (!user.equals("root")) {
       SshChannel.forgetLogin(machine.address());
     }
-    var ports = String.join(", ", reserved.getOrDefault(machine.name(), List.of()));
-    try (var run = machine.start(INSTALL_LIMIT, "install", version, user, ports)) {
+    try (var run = machine.start(INSTALL_LIMIT, "install", version, user)) {
       var steps =
           Listener.of("step", step -> progress.show(machine.name(), step))
               .and(Listener.of("warning", text -> warnings.add(machine.name() + ": " + text)));

@@ -5,6 +5,7 @@ import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.cluster.ClusterCommands;
 import dev.skein.cli.command.cluster.NodeRemoval;
+import dev.skein.cli.command.cluster.PortRelease;
 import dev.skein.cli.command.service.ServiceUpdateCommand;
 import dev.skein.cli.command.swarm.SwarmCommands;
 import dev.skein.cli.command.task.NodeLookup;
@@ -116,6 +117,11 @@ public final class NodeCommands {
             Flag.choice("role", "Node role", "worker", "manager"),
             Flag.pairs("label-add", "Add or update a label (KEY=VALUE)"),
             Flag.list("label-rm", "list", "Remove a label by key"),
+            Flag.list(
+                "release-port",
+                "port",
+                "Hand a port over to Skein that is reserved because another program was using it,"
+                    + " such as 80/tcp"),
             Confirmation.FORCE,
             SwarmCommands.EPHEMERAL,
             SwarmCommands.EPHEMERAL_AFTER)
@@ -123,7 +129,8 @@ public final class NodeCommands {
         .examples(
             "skein node update --availability drain --drain-deadline 5m node-2",
             "skein node update --availability drain --move-volumes node-2",
-            "skein node update --label-add disk=ssd --label-rm old node-2")
+            "skein node update --label-add disk=ssd --label-rm old node-2",
+            "skein node update --release-port 80/tcp --release-port 443/tcp node-2")
         .simpleChange()
         .calls(NodeCommands::runUpdate);
   }
@@ -131,6 +138,10 @@ public final class NodeCommands {
   private static int runUpdate(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     String name = arguments.argument(0);
+    if (arguments.has("release-port")) {
+      PortRelease.run(
+          context, client, NodeLookup.id(client, name), arguments.texts("release-port"));
+    }
     client.change(() -> {
       JsonObject node = NodeLookup.get(client, name);
       JsonObject spec = Json.make(node, "Spec");

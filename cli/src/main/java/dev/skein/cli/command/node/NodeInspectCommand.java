@@ -87,7 +87,11 @@ final class NodeInspectCommand {
               .formatted(
                   Json.number(port, "Port", 0),
                   Json.text(port, "Protocol"),
-                  Json.flag(port, "SSHD") ? " (sshd)" : ""));
+                  Json.flag(port, "SSHD")
+                      ? " (sshd)"
+                      : Json.text(port, "ID").isEmpty()
+                          ? ""
+                          : " (was in use; see node update --release-port)"));
     }
     reserved.forEach(sheet::item);
     sheet.section("Virtual Machines");

@@ -6,6 +6,7 @@ import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.command.cluster.ClusterCommands;
+import dev.skein.cli.command.cluster.PortRelease;
 import dev.skein.cli.command.cluster.ScriptRun;
 import dev.skein.cli.command.image.ImageTransfers;
 import dev.skein.cli.command.stackimport.ImportPlan.Place;
@@ -208,6 +209,14 @@ record ClusterSteps(
     return client.get(volumes, ClusterVolumeList.getDefaultInstance()).getWarningsCount() == 0
         && NodeStates.isReady(
             client.get(RequestTarget.of("/nodes", id), Node.getDefaultInstance()));
+  }
+
+  /// Ends the automatic reservations of the stopped source's ports.
+  void releasePorts() throws IOException {
+    awaitNode();
+    try (var client = context.client()) {
+      PortRelease.releaseIfReserved(context, client, node.fact("node"), plan.ports());
+    }
   }
 
   /// Returns false if the user has ended the wait, while the deployment goes on.

@@ -9,6 +9,7 @@ import java.util.List;
 /// @param starts the arguments of `docker` on the first host that undo the stops, in their order
 /// @param node the host name of the node that gets the data
 /// @param cluster the name of the cluster that the import creates, or ""
+/// @param ports those that the source publishes on the node's machine, such as `80/tcp`
 record ImportPlan(
     List<Stack> stacks,
     List<Image> images,
@@ -18,7 +19,8 @@ record ImportPlan(
     List<List<String>> starts,
     boolean leavesSwarm,
     String node,
-    String cluster) {
+    String cluster,
+    List<String> ports) {
 
   /// @param kind such as "Compose project"
   record Stack(String name, String kind, List<String> services, String yaml) {}
@@ -74,7 +76,12 @@ record ImportPlan(
 
   ImportPlan with(List<Creation> others) {
     return new ImportPlan(
-        stacks, images, copies, others, stops, starts, leavesSwarm, node, cluster);
+        stacks, images, copies, others, stops, starts, leavesSwarm, node, cluster, ports);
+  }
+
+  ImportPlan withPorts(List<String> others) {
+    return new ImportPlan(
+        stacks, images, copies, creations, stops, starts, leavesSwarm, node, cluster, others);
   }
 
   /// Whether both plans move the same data and stop the same containers.

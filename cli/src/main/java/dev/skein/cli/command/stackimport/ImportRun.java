@@ -212,6 +212,9 @@ final class ImportRun {
       cluster.found();
       cluster.createObjects();
     }
+    if (!plan.ports().isEmpty()) {
+      cluster.releasePorts();
+    }
     if (plan.cluster().isEmpty() && source.isSameAs(node)) {
       context.announce(
           "Deploying. For some seconds, %s still reports the stopped source's ports as those of another program."

@@ -7,14 +7,14 @@ import dev.skein.cli.client.UnreachableException;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.progress.Poller;
+import dev.skein.model.node.NodePorts;
 import dev.skein.proto.v1.Node;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 
-/// Ends the reservation of the ports that a node has kept for the project which it now takes over.
+/// Removes the ports of the project that a node takes over from its setting `reserved-port`.
 ///
 /// @param ports such as `80/tcp`
 record PortHandOver(ImportHost node, List<String> ports) {
@@ -22,7 +22,7 @@ record PortHandOver(ImportHost node, List<String> ports) {
   private static final Duration PAUSE = Duration.ofMillis(250);
 
   /// @param published the ports that the source publishes on the node's machine
-  static PortHandOver of(ImportHost node, Set<String> published, EngineClient client)
+  static PortHandOver of(ImportHost node, List<String> published, EngineClient client)
       throws IOException {
     return new PortHandOver(
         node, reserved(node, client).stream().filter(published::contains).distinct().toList());
@@ -32,7 +32,7 @@ record PortHandOver(ImportHost node, List<String> ports) {
     return client.list("/nodes", Node.getDefaultInstance()).stream()
         .filter(each -> each.getId().equals(node.fact("node")))
         .flatMap(each -> each.getDescription().getHost().getReservedPortsList().stream())
-        .filter(port -> !port.getSshd())
+        .filter(port -> !port.getSshd() && !NodePorts.isAutomatic(port))
         .map(port -> port.getPort() + "/" + port.getProtocol())
         .toList();
   }

@@ -43,7 +43,7 @@ final class SourceSurvey implements DataLayout.Machines {
   final Set<String> refusals = new LinkedHashSet<>();
 
   /// The ports that the source publishes on the node's own machine, such as `80/tcp`.
-  final Set<String> published = new TreeSet<>();
+  private final Set<String> published = new TreeSet<>();
 
   /// The services that bind Docker's socket.
   final Set<String> socketUsers = new TreeSet<>();
@@ -98,9 +98,10 @@ final class SourceSurvey implements DataLayout.Machines {
               all(stacks, it -> it.starts),
               leaves,
               node.name(),
-              cluster);
+              cluster,
+              List.of());
       checkContainers(plan, all(stacks, it -> it.containers), all(stacks, it -> it.givenFiles));
-      return plan;
+      return plan.withPorts(List.copyOf(published));
     }
   }
 

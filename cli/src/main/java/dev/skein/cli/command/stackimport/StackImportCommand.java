@@ -166,7 +166,7 @@ public final class StackImportCommand {
     var ports = new PortHandOver(node, List.of());
     if (cluster.isEmpty()) {
       try (var client = context.client()) {
-        ports = PortHandOver.of(node, survey.published, client);
+        ports = PortHandOver.of(node, plan.ports(), client);
       }
     }
     if (!ports.ports().isEmpty()) {

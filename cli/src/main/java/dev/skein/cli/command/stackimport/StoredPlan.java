@@ -41,7 +41,8 @@ final class StoredPlan {
             rows(plan.starts(), Json::strings),
             plan.leavesSwarm(),
             plan.node(),
-            plan.cluster()));
+            plan.cluster(),
+            plan.ports()));
   }
 
   private static JsonArray row(Object... values) {
@@ -79,7 +80,9 @@ final class StoredPlan {
           plan.each(5, Row::texts),
           plan.flag(6),
           plan.text(7),
-          plan.text(8));
+          plan.text(8),
+          // Plans of release 0.9.0 have no ports.
+          plan.json.getAsJsonArray().size() > 9 ? plan.texts(9) : List.of());
     } catch (Json.SyntaxException | RuntimeException _) {
       // The cause may quote a secret.
       throw new FailureException("The stored plan of the interrupted import is damaged.");

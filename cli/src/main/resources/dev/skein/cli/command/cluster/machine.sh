@@ -81,22 +81,19 @@ published() {
     awk -F'->|/' '{ last = split($1, ends, "-"); for (port = ends[1]; port <= ends[last]; port++) print port "/" $3 }'
 }
 
-# Refuses the ports that a node needs, and says which others have an owner.
+# Refuses the ports that a node needs, and says which ports of routes have an owner.
 ports() {
   swarm=$(ask_docker info --format '{{.Swarm.LocalNodeState}}' | grep -xE 'active|pending|locked|error')
   say swarm "$swarm"
   used=
-  # From 32768 on, the kernel has chosen the port. Nobody publishes those of the clients of DHCP and NTP.
-  for port in $({ { listening tcp 0A && listening udp 07; } | awk -F/ '$1 < 32768' && published; } | sort -u | sort -n); do
+  for port in $({ listening tcp 0A && listening udp 07 && published; } | sort -u | sort -n); do
     case $port in
       2377/tcp | 7946/tcp | 4789/udp) [ -n "$swarm" ] || problem "another program uses $port; 'ss -tulpn' names it there" ;;
       2377/udp | 2378/tcp) problem "another program uses $port; 'ss -tulpn' names it there" ;;
-      7946/udp | 68/udp | 546/udp | 123/udp | 323/udp) ;;
-      *) used="$used $port" ;;
+      80/tcp | 443/tcp) used="$used $port" ;;
     esac
   done
   say used "$used"
-  ! grep -qs '^reserved-port:' $settings || say reserves yes
 }
 
 # Says how to open the port PORT, and warns if the port of routes is closed.
@@ -170,16 +167,6 @@ receive() {
     fail "the package needs glibc $needs, and this machine has ${glibc%%-*}: use a newer system, or build the package with a JDK such as Temurin"
 }
 
-# reserve PORTS: an older Skein would not start with this setting.
-reserve() {
-  if ! SKEIN_NO_RESIDENT=1 skein daemon --help | grep -q -e --reserved-port; then
-    say warning "its Skein is too old to reserve ports, so it may take $1 while their programs restart"
-  elif ! grep -qs '^reserved-port:' $settings; then
-    printf '\nreserved-port: [%s]\n' "$1" >>$settings || fail "$settings could not be written"
-    : >$cache/restart
-  fi
-}
-
 start_daemon() {
   # A daemon finds its programs and settings when it starts.
   [ ! -e $cache/restart ] || systemctl stop skein
@@ -224,7 +211,6 @@ do_login() {
   # shellcheck disable=SC2086 # The third word is the address at which ssh has arrived.
   set -- ${SSH_CONNECTION:-}
   say arrival "${3:-}"
-  say sshd "${4:-22}/tcp"
   if [ "$(id -u)" = 0 ]; then
     say sudo needless
   elif ! has sudo; then
@@ -270,7 +256,7 @@ do_probe() {
   perl -e "$program" "$@" || exit
 }
 
-# install VERSION USER [PORTS]: without a version, the machine is a node already and keeps its program.
+# install VERSION USER: without a version, the machine is a node already and keeps its program.
 do_install() {
   take_turn
   if [ -z "$1" ] || [ "$(installed skein)" = "$1" ]; then
@@ -288,7 +274,6 @@ do_install() {
       apt_failed 'the package could not be installed'
     rm -f $cache/restart
   fi
-  [ -z "${3:-}" ] || reserve "$3" 9>&-
   say step 'starting the daemon'
   start_daemon
   [ "$2" = root ] || admit "$2"

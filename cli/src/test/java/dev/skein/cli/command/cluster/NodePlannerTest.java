@@ -170,18 +170,11 @@ class NodePlannerTest {
   }
 
   @Test
-  void portsAreReservedOnlyWithConsentAndNeverTwice() {
-    var machines =
-        List.of(
-            machine("a", "", "", "used", "22/tcp 80/tcp 443/tcp", "sshd", "22/tcp"),
-            machine("b", "", "", "used", "2222/tcp", "sshd", "2222/tcp"),
-            machine("c", "", "", "used", "5432/tcp", "reserves", "yes"));
-    assertThat(PortOffers.decide(machines, _ -> true).reserved())
-        .isEqualTo(Map.of("a", List.of("80/tcp", "443/tcp")));
-    var declined = PortOffers.decide(machines, _ -> false);
-    assertThat(declined.reserved()).isEmpty();
-    assertThat(declined.warnings()).hasSize(3).allMatch(text -> text.startsWith("a: "));
-    assertThat(declined.warnings().getFirst()).contains("reserved-port: [80/tcp, 443/tcp]");
+  void ofTheUsedPortsOnlyThoseOfRoutesAreWorthAWarning() {
+    assertThat(machine("a", "", "", "used", "22/tcp 80/tcp 443/udp 5432/tcp").routePortWarnings())
+        .singleElement()
+        .asString()
+        .startsWith("a: 80/tcp is used");
   }
 
   @Test

@@ -211,7 +211,8 @@ class DataCopierAsRootTest {
     var copies = List.of(copy(source));
     var plan =
         new ImportPlan(
-            List.of(), List.of(), copies, List.of(), List.of(), List.of(), false, "", "");
+            List.of(), List.of(), copies, List.of(), List.of(), List.of(), false, "", "",
+            List.of());
     var refusals = new HashSet<String>();
     new DestinationCheck(hosts, node, new HashSet<>(), refusals).ofNode(plan);
     return refusals;

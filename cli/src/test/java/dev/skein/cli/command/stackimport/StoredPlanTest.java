@@ -29,11 +29,18 @@ class StoredPlanTest {
           List.of(List.of("start", "1")),
           true,
           "n1",
-          "prod");
+          "prod",
+          List.of("80/tcp"));
 
   @Test
   void aPlanIsReadAsItWasWritten() throws FailureException {
     assertThat(StoredPlan.read(StoredPlan.write(PLAN))).isEqualTo(PLAN);
+  }
+
+  @Test
+  void aPlanOfThePreviousReleaseHasNoPorts() throws FailureException {
+    var old = StoredPlan.write(PLAN).replace(",[\"80/tcp\"]", "");
+    assertThat(StoredPlan.read(old)).isEqualTo(PLAN.withPorts(List.of()));
   }
 
   @Test

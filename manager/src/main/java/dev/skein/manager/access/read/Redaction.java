@@ -69,7 +69,7 @@ public final class Redaction {
           NodeDescription hostname data_path_addr
           NodeFloating address
           NodeHost networks
-          NodePort protocol address
+          NodePort protocol address id
           NodeStatus addr
           OidcSettings issuer client_id client_secret groups_claim scope
           Ownership stacks node_ids

@@ -139,7 +139,10 @@ public final class PlacementReasons {
       case RESERVED_PORT -> {
         var port = Objects.requireNonNull(requirements.reservedPort(node));
         yield "its port %d/%s is %s"
-            .formatted(port.getPort(), port.getProtocol(), NodePorts.reservation(port));
+            .formatted(
+                port.getPort(),
+                port.getProtocol(),
+                NodePorts.reservation(port, NodeNames.of(node)));
       }
       case HOST_PORT ->
           "a host port is in use there, one of "

@@ -58,7 +58,8 @@ public final class RouteProxies {
       if (port != null) {
         return new RouteFault(
             "Node %s serves no routes on port %d, which is %s."
-                .formatted(NodeNames.of(node), number, NodePorts.reservation(port)),
+                .formatted(
+                    NodeNames.of(node), number, NodePorts.reservation(port, NodeNames.of(node))),
             "End the reservation, or choose other ports with \"skein swarm update --http-port PORT"
                 + " --https-port PORT\".",
             false);

@@ -43,6 +43,7 @@ final class HostReportSanitizer {
         .setAddress(
             NumericAddress.parse(told.getAddress()).map(InetAddress::getHostAddress).orElse(""))
         .setSshd(told.getSshd())
+        .setId(NodePorts.isId(told.getId()) ? told.getId() : "")
         .build();
   }
 

@@ -6,7 +6,9 @@ import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.ChangeSet;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.NodePort;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStatus;
 import dev.skein.proto.v1.TunnelPhase;
@@ -94,6 +96,11 @@ final class NodeStatusWriter {
       description.getAllFields().keySet().stream()
           .filter(field -> FeatureLevels.needs(field) > featureLevel)
           .forEach(wanted.getDescriptionBuilder()::clearField);
+      if (featureLevel < Feature.FEATURE_SAFE_DEFAULTS_VALUE && description.hasHost()) {
+        var host = wanted.getDescriptionBuilder().getHostBuilder();
+        host.getReservedPortsBuilderList().forEach(NodePort.Builder::clearId);
+        host.getBusyPortsBuilderList().forEach(NodePort.Builder::clearId);
+      }
     }
     if (entry.isDecided && entry.state == NodeState.NODE_STATE_READY) {
       wanted.clearCertificateRenewedFrom();

@@ -49,6 +49,15 @@ final class LanRules {
         }
       }
     }
+    for (var config : spec.getIpam().getConfigList()) {
+      if (config.getIpRange().isEmpty() && Cidr.parse(config.getSubnet()).isIpv4()) {
+        throw invalid(
+            "LAN network %s would give containers addresses that the LAN's DHCP server may assign"
+                + " too: add --ip-range (ip_range in a Compose file) with a part of %s that the"
+                + " server doesn't use, or with the whole subnet if the LAN has no DHCP",
+            spec.getName(), config.getSubnet());
+      }
+    }
   }
 
   private static List<Cidr> subnets(Network network) {
@@ -81,13 +90,6 @@ final class LanRules {
               .formatted(
                   spec.getOptionsOrThrow(Lans.PARENT_OPTION),
                   Lans.isBridge(spec) ? " as a bridge" : ""));
-    }
-    for (var config : spec.getIpam().getConfigList()) {
-      if (config.getIpRange().isEmpty() && Cidr.parse(config.getSubnet()).isIpv4()) {
-        warnings.add(
-            "containers without a fixed address get any address of %s: name an ip-range that the LAN's DHCP server does not use"
-                .formatted(config.getSubnet()));
-      }
     }
     return warnings;
   }

@@ -18,6 +18,7 @@ import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.admission.SharingRules;
 import dev.skein.manager.volume.state.SharingAdvice;
 import dev.skein.model.network.Ports;
+import dev.skein.model.network.Lans;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.RuntimeKind;
@@ -143,8 +144,8 @@ final class DeploymentDryRun {
     var trial = new TrialState(scratch.state(), scratch.now());
     trial.apply(List.of(ChangeSets.remove(Kinds.NETWORK, present.getId())));
     UnsupportedNetworkOptions.checkChange(present.getSpec(), spec);
-    var stored = UnsupportedNetworkOptions.without(present.getSpec());
-    var wanted = UnsupportedNetworkOptions.without(spec);
+    var stored = withRanges(UnsupportedNetworkOptions.without(present.getSpec()));
+    var wanted = withRanges(UnsupportedNetworkOptions.without(spec));
     if (!wanted.equals(stored)) {
       ResourceSteps.createNetwork(trial, name, wanted, present.getId());
       wanted = ObjectLookup.network(trial.state(), present.getId()).getSpec();
@@ -159,6 +160,18 @@ final class DeploymentDryRun {
     if (!paths.isEmpty()) {
       warn(subject, List.of("it stays as it is, because " + advice));
     }
+  }
+
+  /// A new LAN network needs a range, but an existing one may lack it and use its whole subnet.
+  private static NetworkSpec withRanges(NetworkSpec spec) {
+    if (!Lans.isLan(spec) || !spec.hasIpam()) {
+      return spec;
+    }
+    var filled = spec.toBuilder();
+    filled.getIpamBuilder().getConfigBuilderList().stream()
+        .filter(config -> config.getIpRange().isEmpty())
+        .forEach(config -> config.setIpRange(config.getSubnet()));
+    return filled.build();
   }
 
   /// @return the services outside the stack that get the version

@@ -622,7 +622,7 @@ class DeployerTest extends StackWorld {
             "shop_lan",
             "shop",
             "driver: 'macvlan' options { key: 'parent' value: 'eth0' }"
-                + " ipam { config { subnet: '192.168.1.0/24' } }");
+                + " ipam { config { subnet: '192.168.1.0/24' ip_range: '192.168.1.0/28' } }");
     assertThat(denied(() -> create(lan))).contains("macvlan");
     entry("shop_web").setSpec(of("shop_web", ""));
     file.getContentBuilder().addNetworks(lan.getNetwork().getSpec());

@@ -113,6 +113,7 @@ final class LanNetworkTest extends StackWorld {
         "enable_ipv6: true ipam { config { subnet: '10.1.0.0/24' } } | needs both",
         "ipam { config { subnet: 'fd00::/64' } } | needs both",
         "ipam { config { subnet: '192.168.0.0/16' } } | lan has the subnet 192.168.1.0/24 already",
+        "ipam { config { subnet: '10.1.0.0/24' } } | add --ip-range",
         "driver: 'ipvlan' | or macvlan or lan-bridge"
       })
   void aNetworkThatCannotWorkIsRefused(String text, String reason) throws Exception {
@@ -125,13 +126,29 @@ final class LanNetworkTest extends StackWorld {
   @Test
   void likelyMistakesGetWarnings() throws Exception {
     assertThat(lan("good", PARENT + ON_B + SUBNET)).isEmpty();
-    assertThat(
-            lan(
-                "odd",
-                "driver: 'lan-bridge'" + " ipam { config { subnet: '10.1.0.0/24' } }" + PARENT))
-        .satisfiesExactly(
-            each -> assertThat(each).startsWith("no node has the parent eth0 as a bridge"),
-            each -> assertThat(each).contains("ip-range"));
+    var whole = " ipam { config { subnet: '10.1.0.0/24' ip_range: '10.1.0.0/24' } }";
+    assertThat(lan("odd", "driver: 'lan-bridge'" + whole + PARENT))
+        .singleElement()
+        .asString()
+        .startsWith("no node has the parent eth0 as a bridge");
+  }
+
+  @Test
+  void aStackWhoseNetworkWasCreatedWithoutARangeIsStillDeployed() throws Exception {
+    var text = "name: 'shop_lan' driver: 'macvlan' ipam { config { subnet: '10.1.0.0/24' } }";
+    var spec = TextFormat.parse(text + PARENT, NetworkSpec.class).toBuilder();
+    var inFile = file.getContentBuilder().addNetworksBuilder().mergeFrom(spec.build());
+    inFile.getIpamBuilder().getConfigBuilder(0).setIpRange("10.1.0.0/24");
+    join("web", "shop_lan");
+    deployed();
+    var old = requireNonNull(world.state().byName(Kinds.NETWORK, "shop_lan")).toBuilder();
+    old.getSpecBuilder().getIpamBuilder().getConfigBuilder(0).clearIpRange();
+    old.getSubnetsBuilder(0).clearIpRange();
+    world.change(ChangeSets.update(Kinds.NETWORK, old.build()));
+
+    inFile.getIpamBuilder().getConfigBuilder(0).clearIpRange();
+
+    assertThat(deployed().getWarningsList()).isEmpty();
   }
 
   @Test

@@ -91,7 +91,9 @@ final class RandomSpecs {
 
   private static NetworkSpec.Builder network(String name, String driver, int number) {
     var spec = NetworkSpec.newBuilder().setName(name).setDriver(driver).setEnableIpv6(number == 1);
-    spec.getIpamBuilder().addConfigBuilder().setSubnet("192.168.%d.0/24".formatted(number));
+    var subnet = "192.168.%d.0/24".formatted(number);
+    var range = driver.equals("overlay") ? "" : subnet;
+    spec.getIpamBuilder().addConfigBuilder().setSubnet(subnet).setIpRange(range);
     if (spec.getEnableIpv6()) {
       spec.getIpamBuilder().addConfigBuilder().setSubnet("fd00::/64");
     }

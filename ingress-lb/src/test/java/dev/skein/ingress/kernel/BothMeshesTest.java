@@ -356,9 +356,9 @@ class BothMeshesTest {
   @Test
   void anAutomaticallyReservedPortIsClosedAndNamesTheCommandThatReleasesIt() throws Exception {
     var port = site.first.mesh.status().listening().iterator().next();
-    var reservation = NodePorts.parse(port.toString()).getFirst().toBuilder().setId("1");
+    var both = NodePorts.parse(String.valueOf(port.port())).stream();
 
-    site.first.mesh.reserve(List.of(reservation.build()));
+    site.first.mesh.reserve(both.map(each -> each.toBuilder().setId("1").build()).toList());
 
     assertThat(site.first.mesh.status().failed().get(port)).contains("--release-port " + port);
     assertThatIOException().isThrownBy(site.first::ask).withMessageContaining("refused");

@@ -142,6 +142,8 @@ dependencies() {
   for each in iproute2 nftables conntrack ca-certificates tini rsync restic wireguard-tools; do
     [ -n "$(installed $each)" ] || set -- "$@" $each
   done
+  # A kernel that enforces AppArmor runs no container without its profile.
+  [ ! -d /sys/kernel/security/apparmor ] || [ -e /run/systemd/container ] || [ -x /sbin/apparmor_parser ] || set -- "$@" apparmor
   # Debian's containerd would displace Docker's containerd.io.
   has containerd || set -- "$@" containerd
   if [ $# -gt 0 ] || ! { kernel_has_wireguard || has wireguard-go; }; then

@@ -32,6 +32,7 @@ import dev.skein.worker.runtime.TaskDirectory;
 import dev.skein.worker.runtime.TaskRuntime.Fetched;
 import dev.skein.worker.runtime.TaskSpec;
 import dev.skein.worker.runtime.TaskSpecFile;
+import dev.skein.worker.runtime.oci.AppArmor;
 import dev.skein.worker.runtime.oci.MountedImage;
 import dev.skein.worker.runtime.oci.SecurityProfile;
 import dev.skein.worker.runtime.oci.TaskMounts;
@@ -57,6 +58,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -82,6 +84,7 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
   private final AtomicLong named = new AtomicLong();
   private final RelayWatch relayWatch;
   private final RuncWrapper runcWrapper;
+  private final AppArmor appArmor;
   private final Set<DebugContainer> debugContainers = ConcurrentHashMap.newKeySet();
   private volatile boolean isInUse;
   private @Nullable ImageStore images;
@@ -93,6 +96,7 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
     daemonId = config.daemonId();
     socketNote = config.directory().resolve("socket");
     isInUse = Files.exists(socketNote);
+    appArmor = new AppArmor(Path.of("/"), config.directory().resolve("apparmor-required"));
     relayWatch = new RelayWatch(services.tasksDirectory().resolve("..").normalize());
     runcWrapper = new RuncWrapper(services.tasksDirectory());
     // Containers may outlive their directory.
@@ -231,6 +235,9 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
       // First, so that a node without containerd leaves nothing that needs one to be removed.
       var socket = engine.socket().toString().getBytes(StandardCharsets.UTF_8);
       Quarantine.unlessDirectory(services.tasksDirectory());
+      if (!isInUse) {
+        appArmor.require();
+      }
       ChecksummedFile.write(socketNote, socket, true);
       isInUse = true;
       images = new ImageStore(engine.containerd(), registries, transfers, services.clock());
@@ -394,6 +401,7 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
       var made =
           OciSpec.of(
               spec, given.network(), ready.user, cgroup(id), services.containment().limitsSwap());
+      appArmor.confine(container, made);
       var defaults =
           new ArrayList<>(EtcFiles.write(directory.work(), id, container, given.network()));
       if (container.getSystem()) {
@@ -450,6 +458,18 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
     return new StagedMounts(daemonId);
   }
 
+  AppArmor appArmor() {
+    return appArmor;
+  }
+
+  @Override
+  public Map<String, List<String>> warnings() throws IOException {
+    var warnings = new HashMap<>(super.warnings());
+    var ofNode = appArmor.warning();
+    warnings.replaceAll((_, own) -> Stream.concat(own.stream(), ofNode.stream()).toList());
+    return warnings;
+  }
+
   /// A container's cgroup, below the top of each hierarchy.
   String cgroup(String id) {
     return "/skein/" + group(daemonId) + "/" + id;
@@ -477,7 +497,7 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
     }
     restoreRuncWrapper();
     stagedMounts().sweep();
-    Thread.ofVirtual().name("apparmor").start(SecurityProfile::renewProfile);
+    Thread.ofVirtual().name("apparmor").start(appArmor::load);
     var unstarted = new ArrayList<TaskDirectory>();
     for (var directory : services.directories()) {
       if (!directory.isSilent()) {
@@ -569,6 +589,7 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
       leftovers.purge();
       runcWrapper.remove();
       Files.deleteIfExists(socketNote);
+      appArmor.forget();
     }
   }
 

@@ -120,6 +120,7 @@ final class DebugContainer implements ExecProcess.Piped {
     var joined = joined(task);
     var spec = OciSpec.withBaseEnvironment(ready.spec(), joined.hostname(id, null));
     var made = OciSpec.of(spec, null, ready.user(), runtime.cgroup(id), false);
+    runtime.appArmor().confine(OciSpec.container(spec), made);
     ContainerExec.setSize(made.getAsJsonObject("process"), config.getConsoleSizeList());
     var binds = new ArrayList<>(joined.join(made, runtime.directory(id)));
     var fifos = runtime.directory(id).work();

@@ -18,7 +18,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 
-/// Sets a container's capabilities, system calls, AppArmor profile, ulimits and devices.
+/// Sets a container's capabilities, system calls, ulimits and devices. See also [AppArmor].
 public final class SecurityProfile {
 
   /// Docker's default capabilities.
@@ -53,12 +53,6 @@ public final class SecurityProfile {
 
   private SecurityProfile() {}
 
-  /// Puts running containers under this version's AppArmor profile. The kernel keeps the profile of
-  /// an earlier daemon until it is replaced.
-  public static void renewProfile() {
-    var _ = AppArmor.IS_LOADED;
-  }
-
   /// Writes the container's rights into its OCI specification.
   ///
   /// @throws RuntimeRejection for an unreadable seccomp profile, or a device that the node lacks
@@ -76,9 +70,6 @@ public final class SecurityProfile {
     var confined = !container.getPrivileged();
     if (confined && !privileges.getSeccomp().getMode().equals("unconfined")) {
       linux.add("seccomp", Seccomp.of(privileges.getSeccomp(), capabilities));
-    }
-    if (confined && !privileges.getAppArmor().getMode().equals("disabled") && AppArmor.IS_LOADED) {
-      process.addProperty("apparmorProfile", AppArmor.PROFILE);
     }
     // Even 0 is set where allowed, or the container would inherit containerd's protection.
     if (container.getOomScoreAdj() != 0

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
 
 /// A container's settings, as its program sees them on a real containerd.
 @Tag("root")
@@ -73,8 +74,8 @@ class ContainerSettingRulesTest {
         .hasMessageContaining("the seccomp profile is not JSON");
   }
 
-  @Test
-  void seccompForbidsSocketsForTheKernelsCryptographyAndForVirtualMachines() throws Exception {
+  /// Mounts `/socket CALL FAMILY...`, which says for each family whether seccomp denies the call.
+  private String mountSocketProbe() throws Exception {
     var source =
         Files.writeString(
             lab.directory.resolve("socket.c"),
@@ -82,24 +83,61 @@ class ContainerSettingRulesTest {
             #include <errno.h>
             #include <stdio.h>
             #include <stdlib.h>
+            #include <string.h>
             #include <sys/syscall.h>
             #include <unistd.h>
-            int main(int count, char **families) {
-              for (int i = 1; i < count; i++) {
-                long fd = syscall(SYS_socket, atol(families[i]), 5, 0);
-                puts(fd < 0 && errno == EPERM ? "denied" : "allowed");
+            static int words[3];
+            static long call32(long number, long first, long second) {
+            #ifdef __x86_64__
+              __asm__ volatile("int $0x80" : "+a"(number) : "b"(first), "c"(second), "d"(0)
+                  : "r8", "r9", "r10", "r11", "memory");
+            #endif
+              errno = -(int) number;
+              return (int) number;
+            }
+            int main(int count, char **given) {
+              for (int i = 2; i < count; i++) {
+                long family = atol(given[i]);
+                words[0] = family;
+                words[1] = 5;
+                long result =
+                    !strcmp(given[1], "socket") ? syscall(SYS_socket, family, 5, 0)
+                    : !strcmp(given[1], "socketpair") ? syscall(SYS_socketpair, family, 5, 0, words)
+                    : !strcmp(given[1], "socket32") ? call32(359, family, 5)
+                    : call32(102, 1, (long) words);
+                puts(result < 0 && errno == EPERM ? "denied" : "allowed");
               }
             }
             """);
     var program = lab.directory.resolve("socket").toString();
-    var compiler = new ProcessBuilder("musl-gcc", "-static", "-o", program, source.toString());
+    var compiler =
+        new ProcessBuilder("musl-gcc", "-static", "-no-pie", "-o", program, source.toString());
     assertThat(compiler.inheritIO().start().waitFor()).isZero();
-    var mount = "mounts {source: '%s' target: '/socket'}".formatted(program);
+    return "mounts {source: '%s' target: '/socket'}".formatted(program);
+  }
+
+  @Test
+  void seccompForbidsDangerousAndObsoleteSocketFamilies() throws Exception {
+    var mount = mountSocketProbe();
 
     // The kernel ignores the upper half of a family's 64 bits.
-    assertThat(output(mount, "/socket 38 40 " + ((1L << 32) + 1)))
-        .containsExactly("denied", "denied", "denied");
-    assertThat(output(mount, "/socket 1 2 10 37 39 41 45")).hasSize(7).containsOnly("allowed");
+    var forbidden = "3 4 5 6 11 12 19 20 23 25 34 37 38 40 " + ((1L << 32) + 1);
+    assertThat(output(mount, "/socket socket " + forbidden)).hasSize(15).containsOnly("denied");
+    assertThat(output(mount, "/socket socket 1 2 10 16 17 39 41 45"))
+        .hasSize(8)
+        .containsOnly("allowed");
+    assertThat(output(mount, "/socket socketpair 1 2 3 38 40"))
+        .containsExactly("allowed", "denied", "denied", "denied", "denied");
+  }
+
+  /// The C libraries of 32-bit x86 open every socket with `socketcall`.
+  @Test
+  @EnabledOnOs(architectures = "amd64")
+  void programsOf32BitsHaveANetworkAndTheSameRulesForDirectCalls() throws Exception {
+    var script = "/socket socketcall 1 2; /socket socket32 2 3 38 40";
+
+    assertThat(output(mountSocketProbe(), script))
+        .containsExactly("allowed", "allowed", "allowed", "denied", "denied", "denied");
   }
 
   @Test

@@ -52,7 +52,7 @@ final class HostPortKeeper {
     reservations =
         new PortReservations(
             config.directory().resolve(FILE),
-            !config.everyAddress(),
+            config.everyAddress() ? null : config.address(),
             config.random(),
             config.nanoTime());
     work =

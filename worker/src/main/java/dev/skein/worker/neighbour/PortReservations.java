@@ -51,7 +51,7 @@ public final class PortReservations {
   private record Sighting(SocketOwner owner, long firstNanos) {}
 
   private final Path file;
-  private final boolean sharesMachine;
+  private final @Nullable InetAddress onlyAddress;
   private final RandomGenerator random;
   private final LongSupplier nanoTime;
   private volatile List<NodePort> ports;
@@ -60,12 +60,12 @@ public final class PortReservations {
   private final Map<Listener, Sighting> sightings = new HashMap<>();
   private List<NodePort> saved;
 
-  /// @param sharesMachine whether other nodes run on this machine, so that the node serves a port
-  ///   at its own address whichever was published
+  /// @param onlyAddress the node's address if other nodes share the machine, and otherwise null.
+  ///   Such a node serves every port there, so its reservations name no address.
   public PortReservations(
-      Path file, boolean sharesMachine, RandomGenerator random, LongSupplier nanoTime) {
+      Path file, @Nullable InetAddress onlyAddress, RandomGenerator random, LongSupplier nanoTime) {
     this.file = file;
-    this.sharesMachine = sharesMachine;
+    this.onlyAddress = onlyAddress;
     this.random = random;
     this.nanoTime = nanoTime;
     saved = load(file);
@@ -94,7 +94,7 @@ public final class PortReservations {
     ports.forEach(port -> known.add(port.toBuilder().clearId().build()));
     for (var listener : conflicts.isEmpty() ? List.<Listener>of() : otherPrograms(conflicts)) {
       var port = toPort(listener).toBuilder();
-      var plain = (sharesMachine ? port.clearAddress() : port).build();
+      var plain = (onlyAddress == null ? port : port.clearAddress()).build();
       if (known.size() < RESERVATIONS_MAX && known.add(plain)) {
         next.add(withNewId(plain));
       }
@@ -192,10 +192,12 @@ public final class PortReservations {
     return NodePorts.of(listener.protocol(), at.getAddress(), at.getPort());
   }
 
-  private static Conflict toConflict(NodePort port) {
+  private Conflict toConflict(NodePort port) {
     return new Conflict(
         port.getProtocol().equals(NodePorts.UDP) ? Protocol.PROTOCOL_UDP : Protocol.PROTOCOL_TCP,
         port.getPort(),
-        NumericAddress.parse(port.getAddress()).map(Set::of).orElse(Set.of()));
+        onlyAddress == null
+            ? NumericAddress.parse(port.getAddress()).map(Set::of).orElse(Set.of())
+            : Set.of(onlyAddress));
   }
 }

@@ -38,7 +38,7 @@ final class PortReservationsTest {
   private long nowNanos;
 
   private PortReservations open() {
-    return new PortReservations(directory.resolve("ports"), false, random, () -> nowNanos);
+    return new PortReservations(directory.resolve("ports"), null, random, () -> nowNanos);
   }
 
   /// Asks twice, as the mesh does when it retries.
@@ -79,6 +79,21 @@ final class PortReservationsTest {
     restarted.release(ids);
 
     assertThat(restarted.ports()).hasSize(1);
+  }
+
+  @Test
+  void anotherLocalNodesListenerDoesNotPreventARelease() throws IOException {
+    var reservations = new PortReservations(directory.resolve("ports"), ADDRESS, random, () -> 0);
+    NodePort port;
+    try (var server = new ServerSocket(0, 1, ADDRESS)) {
+      port = requireNonNull(want(reservations, PROTOCOL_TCP, server.getLocalPort()));
+    }
+
+    try (var _ = new ServerSocket(port.getPort(), 1, InetAddress.ofLiteral("127.83.7.2"))) {
+      reservations.release(Set.of(port.getId()));
+    }
+
+    assertThat(reservations.ports()).isEmpty();
   }
 
   @Test
@@ -141,7 +156,7 @@ final class PortReservationsTest {
   @Test
   void aReservationThatCouldNotBeSavedHoldsAndIsSavedLater() throws IOException {
     var file = directory.resolve("missing/ports");
-    var reservations = new PortReservations(file, false, random, () -> nowNanos);
+    var reservations = new PortReservations(file, null, random, () -> nowNanos);
     try (var server = new ServerSocket(0, 1, ADDRESS)) {
       assertThat(want(reservations, PROTOCOL_TCP, server.getLocalPort())).isNotNull();
     }
@@ -149,6 +164,6 @@ final class PortReservationsTest {
     Files.createDirectories(file.getParent());
     reservations.reserve(List.of());
 
-    assertThat(new PortReservations(file, false, random, () -> 0).ports()).hasSize(1);
+    assertThat(new PortReservations(file, null, random, () -> 0).ports()).hasSize(1);
   }
 }

@@ -1,6 +1,5 @@
 package dev.skein.worker;
 
-import java.util.function.Consumer;
 import dev.skein.ingress.PortKey;
 import dev.skein.ingress.process.ProxyDirectory;
 import dev.skein.model.node.NodePorts;
@@ -18,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -57,9 +57,7 @@ final class HostPortKeeper {
             config.nanoTime());
     work =
         new PeriodicWork(
-            "host-survey",
-            HostSurvey.PERIOD::toNanos,
-            () -> surveyed.accept(refresh()));
+            "host-survey", HostSurvey.PERIOD::toNanos, () -> surveyed.accept(refresh()));
   }
 
   /// Puts the reservations into effect. Call it before anything binds a port.

@@ -9,7 +9,6 @@ socket=/run/skein/skein.sock
 group=skein-admin
 cache=/var/cache/skein-setup
 log=/var/log/skein-setup.log
-settings=/etc/skein/daemon.yaml
 # Holds the id of a node that its cluster may have removed already.
 leaving=$cache/leaving
 lock_seconds=600

@@ -13,6 +13,11 @@ final class BypassedFirewalls {
   /// A node reports no more spans than this, so a full list may be incomplete.
   private static final int SPANS_MAX = 256;
 
+  /// The range from which a node chooses the number of a host-mode port that has none.
+  private static final int FIRST_CHOSEN_PORT = 20_000;
+
+  private static final int LAST_CHOSEN_PORT = 29_998;
+
   private final List<Node> candidates;
 
   BypassedFirewalls(ClusterState state) {
@@ -44,9 +49,10 @@ final class BypassedFirewalls {
 
   private static boolean isBypassed(Node node, PortConfig port) {
     var protocol = Ports.name(Ports.protocol(port));
-    var number = port.getPublishedPort();
+    var first = port.getPublishedPort() == 0 ? FIRST_CHOSEN_PORT : port.getPublishedPort();
+    var last = port.getPublishedPort() == 0 ? LAST_CHOSEN_PORT : port.getPublishedPort();
     return node.getDescription().getFirewall().getBypassedList().stream()
         .filter(span -> span.getProtocol().equals(protocol))
-        .anyMatch(span -> span.getFirst() <= number && number <= span.getLast());
+        .anyMatch(span -> span.getFirst() <= last && first <= span.getLast());
   }
 }

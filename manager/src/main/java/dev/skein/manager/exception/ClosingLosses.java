@@ -6,6 +6,7 @@ import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.route.state.Bypasses;
 import dev.skein.manager.service.state.ServiceExceptions;
+import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.network.FirewallExceptions;
 import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.Loss;
@@ -85,16 +86,19 @@ final class ClosingLosses {
                 "the firewall of %s closes port %s of service %s: to keep it open, first run %s"
                     + " there",
                 UserText.some(nodes, NAMES_MAX),
-                Ports.text(Ports.protocol(port.get()), port.get().getPublishedPort()),
+                ServicePorts.mapping(port.get()) + "/" + Ports.name(Ports.protocol(port.get())),
                 settlement.name(),
-                openingCommands(port.get())));
+                howToOpen(port.get())));
       }
     }
     return losses;
   }
 
-  private static String openingCommands(PortConfig port) {
-    return "\"ufw allow %1$s\" or \"firewall-cmd --permanent --add-port=%1$s && firewall-cmd --reload\""
+  private static String howToOpen(PortConfig port) {
+    if (port.getPublishedPort() == 0) {
+      return "publish it with a fixed number, and allow that number there";
+    }
+    return "run \"ufw allow %1$s\" or \"firewall-cmd --permanent --add-port=%1$s && firewall-cmd --reload\" there"
         .formatted(Ports.text(Ports.protocol(port), port.getPublishedPort()));
   }
 

@@ -110,7 +110,8 @@ public final class ExceptionMigration {
       ports.addAll(previous.getEndpointSpec().getPortsList());
     }
     return ports.stream()
-        .filter(port -> port.getPublishedPort() != 0 && ServicePorts.isRemote(port))
+        .filter(port -> port.getPublishedPort() != 0 || ServicePorts.isHostMode(port))
+        .filter(ServicePorts::isRemote)
         .filter(port -> !Ports.needsProxy(port.getOptions()));
   }
 }

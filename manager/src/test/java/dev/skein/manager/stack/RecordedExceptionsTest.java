@@ -22,6 +22,7 @@ import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.PublishMode;
 import dev.skein.proto.v1.SettleExceptionsRequest;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ChangeSets;
@@ -165,6 +166,20 @@ class RecordedExceptionsTest extends ReviewedStack {
   }
 
   @Test
+  void aPortThatItsNodeChoosesIsRecordedByItsTarget() throws Rejection {
+    closeInFirewall(1_024, 65_535);
+    var port = spec("web").getEndpointSpecBuilder().getPortsBuilder(0);
+    port.setPublishedPort(0).setPublishMode(PublishMode.PUBLISH_MODE_HOST);
+    deployed();
+
+    migrate();
+    container("web").setImage("app:2");
+    deployed();
+
+    assertThat(listed(true)).contains("web host-firewall:80/tcp");
+  }
+
+  @Test
   void theLeadersPlannerLeavesTheDefaultsWaiting() {
     var dirty = new DirtyKeys();
     dirty.mark(new ObjectChange<>(Kinds.CLUSTER, null, world.state().cluster()));
@@ -218,7 +233,7 @@ class RecordedExceptionsTest extends ReviewedStack {
         .singleElement()
         .extracting(Loss::getText)
         .asString()
-        .contains("8080/tcp", "ufw allow 8080");
+        .contains("8080:80/tcp", "ufw allow 8080/tcp");
     closeInFirewall(8081, 8999);
     var closed = carryOut(settling(true));
 

@@ -2,7 +2,6 @@ package dev.skein.manager.route.state;
 
 import dev.skein.common.net.NumericAddress;
 import dev.skein.manager.service.state.ServicePorts;
-import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.model.network.AddressLists;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
@@ -67,10 +66,11 @@ public final class Bypasses {
   /// A node that encrypts closes the ports that it gives to tasks. A process is told to listen on
   /// its node's address, so no other machine reaches it in a cluster on loopback addresses.
   private static boolean closesHostPorts(ClusterState state, ServiceSpec spec) {
+    var cluster = state.clusterOrEmpty();
     var nodes = state.nodes().values();
     var isEncrypted =
-        ClusterTunnel.settings(state).getEnabled()
-            && ClusterTunnel.phase(state) == TunnelPhase.TUNNEL_PHASE_ON
+        cluster.getSpec().getTunnel().getEnabled()
+            && cluster.getTunnelPhase() == TunnelPhase.TUNNEL_PHASE_ON
             && nodes.stream().allMatch(node -> Tunnels.lack(node.getDescription()) == null);
     return isEncrypted
         || (!RuntimeKind.of(spec.getTaskTemplate()).hasImage()

@@ -34,9 +34,12 @@ public final class ServiceExceptions {
     }
   }
 
-  /// Returns the exception from the host firewall that would cover a port.
+  /// Returns the exception from the host firewall that would cover a port. A host-mode port that
+  /// its node chooses has no lasting number, so its exception names the target port.
   public static String forPort(PortConfig port) {
-    return FirewallExceptions.hostFirewall(Ports.protocol(port), port.getPublishedPort());
+    var isChosen = ServicePorts.isHostMode(port) && port.getPublishedPort() == 0;
+    return FirewallExceptions.hostFirewall(
+        Ports.protocol(port), isChosen ? port.getTargetPort() : port.getPublishedPort());
   }
 
   /// Returns the spec's ports that the exception covers.

@@ -73,6 +73,8 @@ import dev.skein.manager.singleton.state.LeaseHolders;
 import dev.skein.manager.stack.StackVolumeSweeper;
 import dev.skein.manager.upgrade.UpgradeService;
 import dev.skein.manager.volume.backup.RepositoryChecker;
+import dev.skein.manager.volume.backup.RepositoryKeyReconciler;
+import dev.skein.manager.volume.backup.RepositoryKeys;
 import dev.skein.manager.volume.backup.VolumeBackupService;
 import dev.skein.manager.volume.lease.LeaseService;
 import dev.skein.manager.volume.service.ClusterVolumeService;
@@ -179,6 +181,7 @@ public final class ManagerNode implements AutoCloseable {
       ManagerConfig config,
       Keyring keyring,
       RepositoryWriter backups,
+      RepositoryKeys repositoryKeys,
       Registries registries,
       Owner owner) {
     this.config = config;
@@ -277,6 +280,7 @@ public final class ManagerNode implements AutoCloseable {
             new BackupScheduler(store, config.nodeId(), backups, config.clock(), config.random()),
             new StackVolumeSweeper(store, questions),
             new OwnerSweeper(store, questions, config.clock()),
+            new RepositoryKeyReconciler(store, repositoryKeys, config.nodeId(), config.clock()),
             new RepositoryChecker(store, questions, config.nodeId(), config.clock()),
             new Autoscaler(store, mutations, stats, config.steadyClock()),
             new Serving());
@@ -300,7 +304,7 @@ public final class ManagerNode implements AutoCloseable {
             reports,
             questions,
             new VolumeBackupService(
-                store, mutations, questions, config.nodeId(), ids, config.clock()),
+                store, mutations, questions, repositoryKeys, config.nodeId(), ids, config.clock()),
             new ClusterVolumeService(
                 store, mutations, questions, dispatcher::volumeProgress, ids, config.clock()),
             new LeaseService(store, config.clock()),

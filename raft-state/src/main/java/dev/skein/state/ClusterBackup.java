@@ -50,7 +50,7 @@ public record ClusterBackup(BackupInfo info, ClusterState state) {
     sealed.close();
   }
 
-  /// Writes this backup with its secrets in the clear, for a program that encrypts it.
+  /// Writes this backup with its secrets in the clear, as 0.9.0 expects it in a repository.
   public void writeUnsealed(OutputStream out) throws IOException {
     info.writeDelimitedTo(out);
     SnapshotCodec.write(state, out);

@@ -13,11 +13,11 @@ import org.jspecify.annotations.Nullable;
 public final class Tokens {
   private Tokens() {}
 
-  /// The rights of a token's holder; null if it has expired, or if it, its parent or its user is
-  /// gone, or its person's mapping.
+  /// The rights of a token's holder; null if it has expired or is suspended, or if it, its parent
+  /// or its user is gone, or its person's mapping.
   public static @Nullable Principal principal(ClusterState state, String tokenId, Instant now) {
     var token = state.objects(Kinds.TOKEN).get(tokenId);
-    if (token == null || isExpired(token, now) || isOrphan(state, token)) {
+    if (token == null || token.getSuspended() || isExpired(token, now) || isOrphan(state, token)) {
       return null;
     }
     var principal = Principal.newBuilder().setUser(token.getUser()).setTokenId(tokenId);

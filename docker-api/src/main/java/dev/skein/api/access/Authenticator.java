@@ -127,6 +127,15 @@ public final class Authenticator {
           "expired",
           "the %s expired at %s: get a new one".formatted(noun(token.getKind()), end));
     }
+    if (token != null && token.getSuspended()) {
+      throw refusal(
+          Principal.newBuilder().setUser(token.getUser()).setTokenId(token.getId()).build(),
+          address,
+          "unconfirmed",
+          ("the cluster has returned to an earlier state, which may lack this token's revocation:"
+                  + " an admin must run \"skein token confirm %s\" on a manager")
+              .formatted(token.getId()));
+    }
     var principal = token == null ? null : Tokens.principal(state, token.getId(), now);
     if (token == null || principal == null) {
       throw refusal(

@@ -89,6 +89,7 @@ final class AuditEntry {
           "signal",
           "tag",
           "rotateWorkerToken",
+          "endCopy",
           "rotateManagerToken",
           "rotateManagerUnlockKey");
 

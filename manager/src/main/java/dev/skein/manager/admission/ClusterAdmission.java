@@ -83,6 +83,9 @@ record ClusterAdmission(SecureRandom random) {
     if (request.getRotateManagerToken()) {
       updated.getJoinTokensBuilder().setManager(JoinToken.create(digest, random).toString());
     }
+    if (request.getEndCopy() && cluster.hasRestoration()) {
+      updated.getRestorationBuilder().clearCopy();
+    }
     lock(updated, request.getRotateUnlockKey());
     rotateRoot(state, updated, now);
     return AdmissionResult.of(cluster.getId(), ChangeSets.update(updated.build()));

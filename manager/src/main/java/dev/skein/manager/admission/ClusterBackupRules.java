@@ -6,6 +6,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.cron.CronException;
 import dev.skein.manager.service.cron.CronSchedule;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
+import dev.skein.manager.volume.state.RepositoryPasswords;
 import dev.skein.proto.v1.BackupConfig;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.state.ClusterState;
@@ -41,7 +42,10 @@ final class ClusterBackupRules {
       if (!(config.getDirectory() + config.getSecret()).isEmpty()) {
         throw invalid("--backup-repository takes the place of --backup-dir and --backup-secret");
       }
-      var _ = VolumeBackupRules.repository(state, config.getRepository());
+      var repository = VolumeBackupRules.repository(state, config.getRepository());
+      if (RepositoryPasswords.wouldExposeState(state, repository)) {
+        throw Rejection.precondition("%s", RepositoryPasswords.refusal(repository));
+      }
       return;
     }
     var directory = config.getDirectory();

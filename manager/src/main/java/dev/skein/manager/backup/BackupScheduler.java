@@ -2,6 +2,7 @@ package dev.skein.manager.backup;
 
 import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
+import dev.skein.model.cluster.ClusterCopy;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
@@ -73,7 +74,7 @@ public final class BackupScheduler extends LeaderThread {
     var state = store.state();
     var cluster = state.cluster();
     var now = clock.instant();
-    if (cluster == null || !cluster.getSpec().hasBackup()) {
+    if (cluster == null || !cluster.getSpec().hasBackup() || ClusterCopy.is(cluster)) {
       return;
     }
     var config = cluster.getSpec().getBackup();
@@ -111,8 +112,11 @@ public final class BackupScheduler extends LeaderThread {
       var spec = service.getSpec();
       parts.add(spec.hasAutoscale() ? spec.toBuilder().clearMode().build() : spec);
     }
-    for (var kind : List.of(Kinds.SECRET, Kinds.CONFIG, Kinds.STACK_DEFINITION, Kinds.REPOSITORY)) {
+    for (var kind : List.of(Kinds.SECRET, Kinds.CONFIG, Kinds.STACK_DEFINITION)) {
       state.objects(kind).values().forEach(parts::add);
+    }
+    for (var repository : state.objects(Kinds.REPOSITORY).values()) {
+      parts.add(List.of(repository.getSpec(), repository.getResticId()));
     }
     state.objects(Kinds.NETWORK).values().forEach(network -> parts.add(network.getId()));
     for (var image : state.objects(Kinds.IMAGE).values()) {

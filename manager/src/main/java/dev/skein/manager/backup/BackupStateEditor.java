@@ -3,7 +3,9 @@ package dev.skein.manager.backup;
 import com.google.protobuf.ByteString;
 import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.RepositoryCredentials;
+import dev.skein.manager.volume.state.RepositoryPasswords;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.RepositoryAccess;
@@ -42,11 +44,13 @@ public final class BackupStateEditor {
       throws IOException, Rejection {
     var given = found.getRepository();
     var stored = RepositoryCredentials.of(backup.state(), given.getSpec().getName());
-    var repository = stored.getRepository().toBuilder().setResticId(given.getResticId());
+    var before = VolumeBackupRules.repository(backup.state(), given.getSpec().getName());
+    var repository = before.toBuilder().setResticId(given.getResticId());
     var spec = repository.getSpecBuilder();
     spec.setUrl(given.getSpec().getUrl()).setTrust(given.getSpec().getTrust());
     var changes = new ArrayList<Change>();
-    if (!stored.getPassword().equals(found.getPassword())) {
+    if (!RepositoryPasswords.isSame(stored.getPassword(), found.getPassword())) {
+      repository.setKeyring(RepositoryPasswords.withoutKeys(backup.state(), before));
       spec.setPasswordSecret(secret("password", found.getPassword(), ids, changes));
     }
     if (found.getKeys().isEmpty()) {

@@ -5,6 +5,7 @@ import dev.skein.manager.backup.query.RestoredTokens;
 import dev.skein.manager.member.ca.JoinToken;
 import dev.skein.manager.member.ca.RootAuthority;
 import dev.skein.manager.migration.Migration;
+import dev.skein.manager.stack.CopiedServices;
 import dev.skein.manager.stack.ExpiringStacks;
 import dev.skein.manager.upgrade.state.Reboots;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
@@ -74,11 +75,15 @@ public final class RestoredState {
     }
     // The last index of the lost log, or of an earlier restore's log, is unknown. The time in
     // milliseconds exceeds both, unless a log grew by more than 1000 entries a second on average.
-    var index = Math.max(backup.state().index() + 1, now.toEpochMilli());
+    // A copy needs one more entry, which stops its services.
+    var index = Math.max(backup.state().index() + (request.getCopy() ? 2 : 1), now.toEpochMilli());
     return cluster
         .setRestoration(
             Restoration.newBuilder()
                 .setIndex(index)
+                .setCopy(request.getCopy())
+                .addAllStoppedServiceIds(
+                    CopiedServices.toStartLater(backup.state(), request.getCopy()))
                 .setFormerIndex(cluster.getRestoration().getIndex())
                 .setRestoredAt(Times.timestamp(now))
                 .setBackupCreatedAt(backup.info().getCreatedAt())
@@ -98,8 +103,12 @@ public final class RestoredState {
   ///   that it has the node's volumes.
   /// @throws IOException if the state has no room for the new manager
   public static ClusterState of(
-      ClusterBackup backup, RestoreRequest request, Cluster cluster, Node self) throws IOException {
+      ClusterBackup stored, RestoreRequest request, Cluster cluster, Node self) throws IOException {
     var restoration = cluster.getRestoration();
+    var backup =
+        restoration.getCopy()
+            ? BackupStateEditor.changed(stored, CopiedServices.stopAll(stored.state()))
+            : stored;
     var changes = ChangeSet.newBuilder().setProposedAt(restoration.getRestoredAt());
     var heir = self.toBuilder();
     var replacedIds = new HashSet<String>();

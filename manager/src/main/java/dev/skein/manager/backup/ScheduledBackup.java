@@ -2,15 +2,18 @@ package dev.skein.manager.backup;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.backup.RepositoryWriter.Kind;
+import dev.skein.manager.image.state.ImageRetention;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.service.cron.CronException;
 import dev.skein.manager.service.cron.CronSchedule;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.BackupConfig;
 import dev.skein.proto.v1.BackupStatus;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.Feature;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
 import dev.skein.state.ClusterState;
@@ -116,11 +119,16 @@ record ScheduledBackup(
         var passphrase = Passphrase.existing(secret.getSpec().getData().toByteArray());
         var file = directory.add(ClusterBackup.of(state, now), passphrase, random);
         succeeded(status, file.toString(), name, now);
-        directory.prune(file, Defaults.backupsKept(cluster));
+        var keep = Defaults.backupsKept(cluster);
+        if (FeatureLevels.level(cluster) >= Feature.FEATURE_SAFE_DEFAULTS_VALUE) {
+          status.clearImageAges().putAllImageAges(new ImageRetention(state).agesAfterBackup(keep));
+        }
+        directory.prune(file, keep);
       } else {
         var kind = isDue(cluster, now) ? Kind.SCHEDULED : Kind.CHANGE;
         var id = writer.write(ClusterBackup.of(state, now), config.getRepository(), kind);
         succeeded(status, "%s:%.8s".formatted(config.getRepository(), id), name, now);
+        status.clearImageAges();
       }
     } catch (IOException | UncheckedIOException | InvalidPathException | CronException e) {
       var reason =

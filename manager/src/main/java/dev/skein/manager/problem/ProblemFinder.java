@@ -5,6 +5,7 @@ import dev.skein.manager.access.query.TokenProblems;
 import dev.skein.manager.alert.query.ChannelProblems;
 import dev.skein.manager.alert.state.AlertMutes;
 import dev.skein.manager.backup.query.ClusterBackupProblems;
+import dev.skein.manager.backup.query.RepositoryPasswordProblems;
 import dev.skein.manager.backup.query.RestoredTokens;
 import dev.skein.manager.capacity.rearrange.SpreadProblems;
 import dev.skein.manager.exception.ExceptionListing;
@@ -81,6 +82,7 @@ public final class ProblemFinder {
           StackProblems::of,
           StopStartProblems::of,
           ClusterBackupProblems::of,
+          RepositoryPasswordProblems::of,
           RestoredTokens::problems,
           TokenProblems::of,
           VolumeProblems::of,

@@ -71,6 +71,10 @@ record KindView<M extends Message>(
           plain(
               Kinds.TOKEN, (_, token) -> token.toBuilder().clearHash().build(), EventMapper::named),
           plain(Kinds.ALERT_CHANNEL, (_, each) -> ObjectView.channel(each), EventMapper::channel),
+          plain(
+              Kinds.REPOSITORY,
+              (_, each) -> each.toBuilder().clearKeyring().build(),
+              EventMapper::named),
           plain(Kinds.VOLUME_JOB, (_, job) -> job, EventMapper::volumeJob),
           plain(Kinds.CONFIG, (_, config) -> config, EventMapper::config),
           plain(Kinds.SECRET, (_, secret) -> ObjectView.secret(secret), EventMapper::config));

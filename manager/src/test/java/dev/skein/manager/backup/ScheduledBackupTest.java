@@ -99,6 +99,25 @@ class ScheduledBackupTest {
   }
 
   @Test
+  void aCopyMakesNoBackup() {
+    schedule(Path.of("/backups"));
+    var copy = cluster().toBuilder();
+    copy.getRestorationBuilder().setCopy(true);
+    store.commit(ChangeSets.of(NOON, ChangeSets.update(copy.build())));
+    var now = new AtomicReference<>(NOON);
+    var scheduler = new BackupScheduler(store, "m1", this::write, now::get, new SecureRandom());
+    var mount = new Semaphore(0);
+
+    // A backup that had begun would be reported as hanging.
+    scheduler.look(mount::acquireUninterruptibly);
+    now.set(NOON.plus(BackupScheduler.PATIENCE));
+    scheduler.look(mount::acquireUninterruptibly);
+    mount.release();
+
+    assertThat(cluster().hasBackupStatus()).isFalse();
+  }
+
+  @Test
   void aRestoredSwarmKeepsTheBackupsOfTheOriginal(@TempDir Path directory) throws IOException {
     var original = Files.createFile(directory.resolve("skein-c-20260301T000000Z.backup"));
     var own = Files.createFile(directory.resolve("skein-c-r9-20260302T000000Z.backup"));

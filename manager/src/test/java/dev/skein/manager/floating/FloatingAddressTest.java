@@ -88,6 +88,18 @@ class FloatingAddressTest {
     update(spec -> spec.setFloating(FloatingSettings.newBuilder().setAddress(address).setJob(job)));
   }
 
+  @Test
+  void aCopyLeavesTheAddressToItsOriginal() throws Rejection {
+    set(ADDRESS, "");
+    assertThat(ClusterFloating.holder(world.state()).getNodeId()).isNotEmpty();
+    var copy = world.state().clusterOrEmpty().toBuilder();
+    copy.getRestorationBuilder().setCopy(true);
+
+    world.change(ChangeSets.update(copy.build()));
+
+    assertThat(ClusterFloating.holder(world.settle().state()).getNodeId()).isEmpty();
+  }
+
   private void report(String name, boolean held, String refusal) {
     edit(
         name,

@@ -124,6 +124,33 @@ class ImageRetentionTest extends OwnersWorld {
   }
 
   @Test
+  void anImageStaysWhileAKeptBackupInADirectoryNeedsIt() throws Exception {
+    retain(1);
+    deploy(build(1, "shop-web:1"));
+    backUpToDirectory();
+    for (var number = 2; number <= 15; number++) {
+      deploy(build(number, "shop-web:" + number));
+    }
+    world.pass(Duration.ofDays(2));
+    backUpToDirectory();
+
+    assertThat(tags()).contains("shop-web:1").doesNotContain("shop-web:2");
+
+    backUpToDirectory();
+    deploy(build(16, "shop-web:16"));
+    world.pass(MOMENT);
+    assertThat(tags()).doesNotContain("shop-web:1");
+  }
+
+  /// Records a backup in a directory that keeps two.
+  private void backUpToDirectory() {
+    var cluster = world.state().clusterOrEmpty().toBuilder();
+    var ages = new ImageRetention(world.state()).agesAfterBackup(2);
+    cluster.getBackupStatusBuilder().clearImageAges().putAllImageAges(ages);
+    world.change(ChangeSets.update(cluster.build()));
+  }
+
+  @Test
   void onlyTheTagsOfRevisionsAndTheNewestUnusedOnesStay() throws Exception {
     for (var number = 1; number <= 15; number++) {
       deploy(build(number, "shop-web:" + number, "shop-web:also-" + number));

@@ -32,7 +32,8 @@ final class BackupRetention {
   }
 
   /// The ids of the snapshots that a new backup makes needless. Other swarms, also the one that
-  /// this was restored from, and backups by hand lose none.
+  /// this was restored from, and backups by hand lose none. Neither do the backups from before
+  /// sealing, which also don't count: what happens to them is the user's decision.
   ///
   /// @param latest stays even if a wrong clock gave others a later time
   /// @param states of all swarms, the newest first
@@ -45,6 +46,10 @@ final class BackupRetention {
     var scheduled = is(latest, Kind.SCHEDULED) ? 1 : 0;
     for (var state : states) {
       if (state.equals(latest) || !series(state).equals(series(latest))) {
+        continue;
+      }
+      if (latest.seal().isSealed() && state.seal().isKept()) {
+        used.addAll(state.images());
         continue;
       }
       var goes =

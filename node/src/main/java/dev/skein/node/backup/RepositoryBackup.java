@@ -8,14 +8,15 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.RepositoryCredentials;
+import dev.skein.manager.volume.state.RepositoryPasswords;
 import dev.skein.model.service.Defaults;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.process.SystemClock;
+import dev.skein.proto.v1.Repository;
 import dev.skein.state.ClusterBackup;
 import dev.skein.worker.volume.restic.ClusterBackupSnapshots;
 import dev.skein.worker.volume.restic.ClusterBackupSnapshots.State;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -57,11 +58,20 @@ public final class RepositoryBackup {
       }
       try {
         progress.accept("opening " + repository.getSpec().getUrl());
-        snapshots.open(RepositoryCredentials.of(backup.state(), repository), true);
+        if (RepositoryPasswords.wouldExposeState(backup.state(), repository)) {
+          throw new IOException(RepositoryPasswords.refusal(repository));
+        }
+        var id = snapshots.open(RepositoryCredentials.of(backup.state(), repository), true);
         var swarm = BackupRepositories.swarm(backup.state());
         var series = BackupRetention.series(swarm, kind == Kind.MANUAL);
         var images = new ImageBackup(snapshots, series, sources, staging, progress);
-        return write(backup, repository.getSpec().getName(), kind, snapshots, images, progress);
+        return write(
+            backup,
+            repository.toBuilder().setResticId(id).build(),
+            kind,
+            snapshots,
+            images,
+            progress);
       } finally {
         try {
           FileTree.delete(staging);
@@ -76,7 +86,7 @@ public final class RepositoryBackup {
 
   private static String write(
       ClusterBackup backup,
-      String repository,
+      Repository repository,
       Kind kind,
       ClusterBackupSnapshots snapshots,
       ImageBackup images,
@@ -90,17 +100,16 @@ public final class RepositoryBackup {
     }
     progress.accept("saving the state");
     var file = snapshots.memoryFile();
-    try (var out = Files.newOutputStream(file)) {
-      whole.writeUnsealed(out);
-    }
+    var seal = StateSeals.write(whole, repository, file);
     var made =
         new State(
             "",
             BackupRepositories.swarm(backup.state()),
-            repository,
+            repository.getSpec().getName(),
             BackupRetention.word(lacking.isEmpty() ? kind : Kind.INCOMPLETE),
             Times.instant(backup.info().getCreatedAt()),
-            images.saved);
+            images.saved,
+            seal);
     snapshots.add(made, file);
     var states = snapshots.states();
     var latest =

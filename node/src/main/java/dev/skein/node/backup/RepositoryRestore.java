@@ -70,11 +70,18 @@ public final class RepositoryRestore implements AutoCloseable {
     say("reading the state");
     var chosen = BackupSelector.of(snapshots.states(), source, current);
     spec.setName(chosen.repository());
-    ClusterBackup backup;
-    try (var in = Files.newInputStream(snapshots.read(chosen))) {
-      backup =
-          BackupStateEditor.reaching(
-              ClusterBackup.readUnsealed(in), access.build(), new IdSource(new SecureRandom()));
+    var file = snapshots.read(chosen, snapshots.memoryFile());
+    var backup = StateSeals.read(chosen, file, source.getPassword());
+    if (source.getSnapshot().isEmpty()
+        && !StateSeals.isAuthentic(chosen, backup, source.getPassword())) {
+      throw new IOException(
+          ("snapshot %1$.8s was not made with this password: it is older than the password, or a"
+                  + " worker has forged it. If you trust it, pass --snapshot %1$.8s. \"restic"
+                  + " snapshots --tag skein-state\" lists the others")
+              .formatted(chosen.id()));
+    }
+    try {
+      backup = BackupStateEditor.reaching(backup, access.build(), new IdSource(new SecureRandom()));
     } catch (Rejection e) {
       throw new IOException(e.getMessage(), e);
     }
@@ -109,8 +116,8 @@ public final class RepositoryRestore implements AutoCloseable {
         other.volumes().forEach(each -> others.add(each.toBuilder().setRepository(name).build()));
       } catch (IOException | Rejection e) {
         contents.setOnlyRepository(own);
-        contents.addWarnings(
-            "%s. It may have newer backups of volumes, but only those in %s are restored"
+        contents.addProblems(
+            "%s. It may have newer backups of volumes than %s, so replicas will wait for their data"
                 .formatted(e.getMessage(), own));
       }
     }

@@ -6,6 +6,7 @@ import dev.skein.manager.backup.RepositoryWriter;
 import dev.skein.manager.image.outdated.Registries;
 import dev.skein.manager.leader.ManagerConfig;
 import dev.skein.node.address.NodeAddresses;
+import dev.skein.node.backup.ResticKeys;
 import dev.skein.node.certificate.CertificateRenewer;
 import dev.skein.node.directory.DaemonFiles;
 import dev.skein.node.directory.MembershipRecord;
@@ -267,6 +268,7 @@ public final class LocalManager {
                 random),
             keyring,
             backups,
+            new ResticKeys(files.resticCache()),
             registries,
             new Events());
     started.start();

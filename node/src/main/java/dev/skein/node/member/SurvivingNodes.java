@@ -27,6 +27,7 @@ import java.nio.file.Files;
 import java.security.SecureRandom;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -41,11 +42,10 @@ public final class SurvivingNodes {
 
   private SurvivingNodes() {}
 
-  /// Refuses a restore beside a running manager: two swarms would compete for the nodes.
+  /// Returns the address of a manager that still runs.
   ///
   /// @param identity from the backup's root, so that only this swarm's managers pass the handshake
-  /// @throws ApiException 409 if one answers
-  public static void requireNoManager(List<String> addresses, NodeIdentity identity)
+  public static Optional<String> findManager(List<String> addresses, NodeIdentity identity)
       throws InterruptedException {
     try (var channels = channels(identity)) {
       var calls = new LinkedHashMap<String, Future<?>>();
@@ -58,15 +58,10 @@ public final class SurvivingNodes {
       }
       for (var call : calls.entrySet()) {
         if (isAnswered(call.getValue())) {
-          throw new ApiException(
-              409,
-              "a manager of this swarm still runs at "
-                  + call.getKey()
-                  + ". If it has lost its quorum, \"skein swarm init --force-new-cluster\" there"
-                  + " keeps its newer state. To go back to the backup, stop all managers first; for"
-                  + " a separate copy, use --drop-nodes");
+          return Optional.of(call.getKey());
         }
       }
+      return Optional.empty();
     }
   }
 

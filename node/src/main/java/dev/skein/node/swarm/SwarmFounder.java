@@ -112,12 +112,15 @@ public record SwarmFounder(
   /// @return the member, not yet started
   /// @throws ApiException if the request is invalid, or a manager of that swarm still runs
   public SwarmMember restore(RestoreRequest asked, ClusterBackup stored) throws Exception {
-    var dropsUnasked = asked.hasSource() && !asked.hasRejoinWithin();
-    var request = dropsUnasked ? asked.toBuilder().setDropNodes(true).build() : asked;
-    var addresses = NodeAddresses.resolve(request.getListenAddr(), request.getAdvertiseAddr());
-    var dataAddress = DataPathRules.address(request.getDataPathAddr());
+    var addresses = NodeAddresses.resolve(asked.getListenAddr(), asked.getAdvertiseAddr());
+    var dataAddress = DataPathRules.address(asked.getDataPathAddr());
     var now = SystemClock.WALL.instant();
     var backup = RestoredState.migrated(stored, now);
+    // The old managers know only the backup's root.
+    var caller = firstIdentity(Objects.requireNonNull(backup.state().cluster()), now);
+    var request =
+        RestoreMode.resolve(
+            asked, () -> SurvivingNodes.findManager(backup.info().getManagersList(), caller));
     var description = workers.description(addresses.advertiseHost());
     var cluster =
         FirstEncryption.restored(
@@ -127,11 +130,6 @@ public record SwarmFounder(
             TunnelCapability::isFree);
     requireUsable(addresses, cluster.getTunnelPhase() != TunnelPhase.TUNNEL_PHASE_OFF);
     var identity = firstIdentity(cluster, now);
-    if (!asked.getDropNodes()) {
-      // The old managers know only the backup's root.
-      var caller = firstIdentity(Objects.requireNonNull(backup.state().cluster()), now);
-      SurvivingNodes.requireNoManager(backup.info().getManagersList(), caller);
-    }
     var record = firstRecord(cluster, identity, addresses, dataAddress);
     var state =
         RestoredState.of(

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.manager.backup.RepositoryWriter.Kind;
 import dev.skein.proto.v1.Image;
 import dev.skein.worker.volume.restic.ClusterBackupSnapshots.SavedImage;
+import dev.skein.worker.volume.restic.ClusterBackupSnapshots.Seal;
 import dev.skein.worker.volume.restic.ClusterBackupSnapshots.State;
 import java.time.Instant;
 import java.util.List;
@@ -12,8 +13,11 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class BackupRetentionTest {
+  private static final Seal SEALED = new Seal("s", false, false);
+
   static State state(String id, String swarm, Kind kind, String... images) {
-    return new State(id, swarm, "nas", BackupRetention.word(kind), Instant.EPOCH, List.of(images));
+    return new State(
+        id, swarm, "nas", BackupRetention.word(kind), Instant.EPOCH, List.of(images), SEALED);
   }
 
   private static List<SavedImage> images(String... keys) {
@@ -32,6 +36,31 @@ class BackupRetentionTest {
 
     assertThat(BackupRetention.expired(states.getFirst(), states, images("web1", "web2", "db"), 2))
         .containsExactly("1", "web1");
+  }
+
+  @Test
+  void backupsFromBeforeSealingStayWithTheirImagesAndDoNotCount() {
+    var states =
+        List.of(
+            state("5", "c", Kind.SCHEDULED),
+            state("4", "c", Kind.CHANGE, "web").with(Seal.NONE),
+            state("3", "c", Kind.SCHEDULED).with(new Seal("s", false, true)),
+            state("2", "c", Kind.SCHEDULED),
+            state("1", "c", Kind.SCHEDULED));
+
+    assertThat(BackupRetention.expired(states.getFirst(), states, images("web"), 2))
+        .containsExactly("1");
+  }
+
+  @Test
+  void retentionContinuesUntilTheClusterSeals() {
+    var states =
+        List.of(
+            state("2", "c", Kind.SCHEDULED).with(Seal.NONE),
+            state("1", "c", Kind.SCHEDULED).with(Seal.NONE));
+
+    assertThat(BackupRetention.expired(states.getFirst(), states, images(), 1))
+        .containsExactly("1");
   }
 
   @Test

@@ -10,6 +10,7 @@ import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.RestoreSource;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
+import dev.skein.worker.volume.restic.ClusterBackupSnapshots.Seal;
 import dev.skein.worker.volume.restic.ClusterBackupSnapshots.State;
 import java.io.IOException;
 import java.time.Instant;
@@ -54,7 +55,8 @@ class BackupSelectorTest {
     cluster.getRestorationBuilder().setIndex(9).getBackupCreatedAtBuilder().setSeconds(5);
     var first = ChangeSets.of(Instant.EPOCH, ChangeSets.create(cluster.build()));
     var current = ClusterState.empty().apply(1, List.of(first)).state();
-    var origin = new State("o", "c", "nas", "change", Instant.ofEpochSecond(5), List.of());
+    var origin =
+        new State("o", "c", "nas", "change", Instant.ofEpochSecond(5), List.of(), Seal.NONE);
     var any = RestoreSource.getDefaultInstance();
 
     assertThat(BackupSelector.of(List.of(WITH_DRILL.getFirst(), origin), any, current))

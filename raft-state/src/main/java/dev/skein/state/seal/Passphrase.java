@@ -9,6 +9,7 @@ import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -43,11 +44,15 @@ public final class Passphrase {
   ///   count, so that typing and a file give the same passphrase
   /// @throws SealException unless 12 to 1024 bytes remain
   public Passphrase(byte[] bytes) throws SealException {
-    this(List.of(text(TextFile.unmarked(bytes))));
+    this(valid(List.of(text(TextFile.unmarked(bytes)))));
   }
 
-  private Passphrase(List<String> candidates) throws SealException {
-    forms =
+  private Passphrase(List<String> forms) {
+    this.forms = forms;
+  }
+
+  private static List<String> valid(List<String> candidates) throws SealException {
+    var forms =
         candidates.stream()
             .filter(text -> text.length() >= BYTES_MIN && text.length() <= BYTES_MAX)
             .distinct()
@@ -56,13 +61,41 @@ public final class Passphrase {
       throw new SealException(
           "a passphrase must have %d to %d characters".formatted(BYTES_MIN, BYTES_MAX));
     }
+    return forms;
   }
 
   /// A passphrase that is in use already. The release c23cf14b took a file's byte order mark for a
   /// part of the passphrase. Its backups open with that file, and with the text of a file in UTF-8.
   public static Passphrase existing(byte[] bytes) throws SealException {
     String plain = text(TextFile.unmarked(bytes));
-    return new Passphrase(List.of(plain, text(bytes), text(BYTE_ORDER_MARK) + plain));
+    return new Passphrase(valid(List.of(plain, text(bytes), text(BYTE_ORDER_MARK) + plain)));
+  }
+
+  /// The password of a restic repository. As in restic, it may have any length, and white space
+  /// around it doesn't count.
+  public static Passphrase ofRepository(byte[] bytes) {
+    var plain = new String(TextFile.unmarked(bytes), StandardCharsets.ISO_8859_1);
+    return new Passphrase(List.of(plain.replaceAll("\\A\\s+|(?<!\\s)\\s++\\z", "")));
+  }
+
+  /// Whether both are the same passphrase.
+  public boolean isSameAs(Passphrase other) {
+    return forms.equals(other.forms);
+  }
+
+  /// Whether it is too short for a backup file, and so easy to guess.
+  public boolean isShort() {
+    return forms.getFirst().length() < BYTES_MIN;
+  }
+
+  /// Derives the password that workers get for a repository. It opens no backup, and testing a
+  /// guess against it is as slow as against a backup.
+  ///
+  /// @param repositoryId restic's random id, which serves as the salt
+  public String deriveWorkerPassword(String repositoryId) {
+    // This salt is longer than that of any backup, so the result is never a backup's key.
+    var salt = ("skein worker key of " + repositoryId).getBytes(StandardCharsets.UTF_8);
+    return HexFormat.of().formatHex(derive(forms.getFirst(), salt), 0, Keyring.KEY_BYTES);
   }
 
   private static String text(byte[] bytes) {

@@ -12,6 +12,7 @@ import dev.skein.manager.volume.service.ClusterVolumeService;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.model.access.Principals;
 import dev.skein.model.review.Consent;
+import dev.skein.node.backup.ResticKeys;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Loss;
@@ -28,6 +29,7 @@ import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -91,7 +93,9 @@ final class SimulatedApi {
             clock,
             Runnable::run);
     volumes = new ClusterVolumeService(store, mutations, questions, Map::of, ids, clock);
-    backups = new VolumeBackupService(store, mutations, questions, "", ids, clock);
+    backups =
+        new VolumeBackupService(
+            store, mutations, questions, new ResticKeys(Path.of("unused")), "", ids, clock);
   }
 
   <Q, A> A call(BiConsumer<Q, StreamObserver<A>> method, Q request) throws Refusal {

@@ -22,8 +22,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/// A swarm is restored from one backup three times: in a lost manager's place, at a new address,
-/// and without its nodes.
+/// A swarm is restored from one backup four times: as a copy, in a lost manager's place, at a new
+/// address, and without its nodes.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 final class BackupStoryTest {
   @RegisterExtension static final TestCluster CLUSTER = TestCluster.of(2, 1, "--autolock");
@@ -69,7 +69,7 @@ final class BackupStoryTest {
 
   @Test
   @Order(2)
-  void aRestoreIsRefusedBesideARunningManager() throws Exception {
+  void besideARunningManagerARestoreIsRefusedOrMakesACopy() throws Exception {
     assertThat(restore(worker, worker.rpc()).failed().err()).contains("already part of a swarm");
     first.killAll();
     FileTree.delete(first.data());
@@ -77,6 +77,19 @@ final class BackupStoryTest {
 
     assertThat(restore(first, first.rpc()).failed().err())
         .contains("still runs at " + second.rpc());
+
+    assertThat(restore(first, first.rpc(), "--drop-nodes", "--availability", "active").ok().out())
+        .contains("This cluster is a copy");
+    assertThat(first.cli().ok("info")).contains("Copy:");
+    Await.soon(
+        "the problem",
+        () -> assertThat(first.cli().run("alert", "ls").out()).contains("cluster-copy"));
+    assertThat(first.cli().ok("service", "ls")).contains("stopped");
+    assertThat(Tasks.running(first, SERVICE)).isEmpty();
+
+    first.cli().ok("swarm", "update", "--end-copy");
+    Tasks.awaitRunning(first, SERVICE, 2);
+    first.cli().ok("swarm", "leave", "--force");
   }
 
   @Test
@@ -84,7 +97,7 @@ final class BackupStoryTest {
   void atAFormerAddressNodesComeBackByThemselvesAndASurvivingManagerStepsDown() throws Exception {
     second.pause();
     assertThat(restore(first, first.rpc()).ok().out())
-        .contains("m2, w1", "SWMKEY-1-", tokenId, "unconfirmed");
+        .contains("m2, w1", "SWMKEY-1-", tokenId, "unconfirmed, refused");
     second.resume();
 
     Await.soon(
@@ -131,6 +144,7 @@ final class BackupStoryTest {
   void droppedNodesAreLockedOutAndTheirTasksPlacedAnew() throws Exception {
     first.cli().ok("swarm", "leave", "--force");
     restore(first, first.rpc(), "--drop-nodes", "--availability", "active", "--revoke-tokens").ok();
+    assertThat(first.cli().ok("info")).doesNotContain("Copy:");
     assertThat(first.cli().ok("token", "ls", "--quiet")).isEmpty();
 
     assertThat(worker.cli().fails("swarm", "rejoin", first.rpc())).contains("join anew");

@@ -6,11 +6,13 @@ import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.google.gson.JsonObject;
+import com.google.protobuf.ByteString;
 import dev.skein.chaos.lab.LabNode;
 import dev.skein.chaos.lab.TestLab;
 import dev.skein.cli.format.Json;
 import dev.skein.host.file.BlobStore;
 import dev.skein.host.file.FileTree;
+import dev.skein.model.volume.RepositoryCheck;
 import dev.skein.testcluster.Await;
 import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Command;
@@ -271,5 +273,47 @@ final class RecoveryStoryTest {
     assertThat(restore(copy).ok().out()).contains("The swarm is back");
     assertThat(page()).contains("<li>Before the fire</li>");
     Await.soon("db has its data", () -> assertThat(ok("service logs db")).contains("starts: 2"));
+  }
+
+  @Test
+  @Order(7)
+  @ReleaseOnly(cheaper = {"RestoredCopyTest", "SealedStateTest", "RepositoryKeyReconcilerTest"})
+  void afterANewPasswordACopyGetsTheDataAndStartsOnlyWhatItIsAskedTo() throws Exception {
+    ok("service rm db cache");
+    ok("volume backup guestbook_data");
+    var renewed = Files.writeString(directory.resolve("renewed"), "a renewed password").toString();
+    var restic = "restic --no-cache -r ? -p ? key add --new-password-file ?";
+    var variables = RepositoryCheck.s3Variables(ByteString.copyFromUtf8(S3Server.KEYS));
+    Command.run(manager().inside(words(restic, MOVED, password, renewed)), variables).ok();
+    ok("secret create renewed ?", renewed);
+    assertThat(skein("volume repository update --password-secret renewed cloud").ok().err())
+        .contains("Keep the previous password");
+    Await.soon(
+        "the problem", () -> assertThat(skein("alert ls").out()).contains("repository-password"));
+    Await.until(
+        "the backups are resealed",
+        Duration.ofMinutes(5),
+        () -> assertThat(skein("alert ls").out()).doesNotContain("repository-password"));
+    ok("swarm backup --repository cloud");
+    var swarm = lab.object("/swarm");
+    var name = Json.text(swarm, "ID") + "-r" + Json.text(swarm, "Restoration.Index");
+    loseEverything();
+
+    assertThat(restore(MOVED, password, keys, " --swarm " + Json.text(swarm, "ID")).failed().err())
+        .contains("opens the repository, but not snapshot");
+    assertThat(restore(MOVED, renewed, keys, " --copy --swarm " + name).ok().out())
+        .contains("This cluster is a copy", "Restored guestbook_data");
+    assertThat(ok("service ls").lines().skip(1))
+        .isNotEmpty()
+        .allMatch(it -> it.contains("stopped"));
+
+    ok("stack start guestbook");
+    assertThat(page()).contains("<li>Before the fire</li>");
+    assertThat(skein("volume backup guestbook_data").failed().err()).contains("is a copy");
+    assertThat(skein("swarm backup --repository cloud").failed().err()).contains("is a copy");
+    assertThat(lastSnapshot()).isEmpty();
+
+    ok("swarm update --end-copy");
+    Await.soon("backups resume", () -> assertThat(lastSnapshot()).startsWith("cloud:"));
   }
 }

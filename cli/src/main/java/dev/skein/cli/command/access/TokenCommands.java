@@ -110,9 +110,16 @@ public final class TokenCommands {
                 "ExpiresAt",
                 token -> token.hasExpiresAt() ? Times.instant(token.getExpiresAt()).toString() : "")
             .column("Description", Token::getDescription)
-            .optionalColumn("Status", token -> token.getUnconfirmed() ? "unconfirmed" : "");
+            .optionalColumn("Status", TokenCommands::status);
     client.each(PATH, Token.getDefaultInstance(), listing::add);
     return listing.sortBy("User");
+  }
+
+  private static String status(Token token) {
+    if (!token.getUnconfirmed()) {
+      return "";
+    }
+    return token.getSuspended() ? "unconfirmed, refused" : "unconfirmed";
   }
 
   /// Shows who has access to a cluster that has returned to an earlier state.
@@ -125,7 +132,7 @@ public final class TokenCommands {
         context.println(users.render(null, false));
       }
       if (!tokens.render(null, true).isEmpty()) {
-        context.println("These tokens work, even if a later state had revoked them:\n");
+        context.println("Check the tokens, because a later state may have revoked them:\n");
         context.println(tokens.render(null, false));
         context.println("Decide about each with 'skein token rm' or 'skein token confirm'.\n");
       }
@@ -148,8 +155,8 @@ public final class TokenCommands {
   private static Leaf confirm() {
     return Leaf.of(
             "TOKEN [TOKEN...]",
-            "Confirm that tokens should stay valid. A restore marks all tokens as unconfirmed,"
-                + " because they may have been revoked after the backup.")
+            "Accept tokens again after a restore or a forced quorum. Until then Skein refuses them,"
+                + " because they may have been revoked in a later state.")
         .naming(new Naming(PATH, "ID"))
         .examples("skein token confirm 3k9x0c2v7b1n5m8q4w6e2r0t1")
         .calls(

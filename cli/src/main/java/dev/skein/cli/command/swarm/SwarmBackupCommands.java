@@ -18,6 +18,8 @@ import dev.skein.cli.framework.Terminal;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.common.file.TextFile;
 import dev.skein.common.text.UserText;
+import dev.skein.model.cluster.ClusterCopy;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterVolumeList;
 import java.io.Console;
 import java.io.IOException;
@@ -154,9 +156,17 @@ final class SwarmBackupCommands {
             SwarmCommands.DATA_ADDRESS,
             SwarmCommands.LISTEN,
             SwarmCommands.AVAILABILITY,
-            Flag.bool("drop-nodes", "Remove and lock out the previous nodes"),
             Flag.bool(
-                "revoke-tokens", "Revoke the API tokens in the backup, which otherwise stay valid"),
+                "copy",
+                "Test the restore: make a separate swarm with stopped services, which sends no"
+                    + " alerts and writes no backups"),
+            Flag.bool(
+                "drop-nodes",
+                "Remove and lock out the previous nodes; implies --copy with --repository, or if a"
+                    + " previous manager responds"),
+            Flag.bool(
+                "revoke-tokens",
+                "Revoke the API tokens in the backup, instead of refusing them until confirmed"),
             Flag.duration(
                     "rejoin-within", "How long to wait for a node before rescheduling its tasks")
                 .byDefault("5m"))
@@ -164,6 +174,7 @@ final class SwarmBackupCommands {
         .examples(
             "skein swarm restore --repository s3:s3.example.com/backups --password-file password"
                 + " --keys-file keys",
+            "skein swarm restore --copy --repository /mnt/nas/skein --password-file password",
             "skein swarm restore --advertise-addr 192.168.99.100 swarm.backup",
             "skein swarm restore --drop-nodes swarm.backup")
         .calls(BackupFile.TIMEOUT_SECONDS, SwarmBackupCommands::runRestore);
@@ -171,11 +182,14 @@ final class SwarmBackupCommands {
 
   private static int runRestore(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
-    if (arguments.is("drop-nodes") && arguments.has("rejoin-within")) {
-      throw new UsageException("--drop-nodes and --rejoin-within do not go together");
+    for (String flag : List.of("copy", "drop-nodes")) {
+      if (arguments.is(flag) && arguments.has("rejoin-within")) {
+        throw new UsageException("--" + flag + " and --rejoin-within do not go together");
+      }
     }
     JsonObject options = new JsonObject();
     SwarmCommands.copyPlace(arguments, options);
+    arguments.copy("copy", options, "Copy");
     arguments.copy("drop-nodes", options, "DropNodes");
     arguments.copy("revoke-tokens", options, "RevokeTokens");
     arguments.copy("rejoin-within", options, "RejoinWithin");
@@ -194,7 +208,17 @@ final class SwarmBackupCommands {
           "'skein volume ls --cluster' shows which replicas wait for their data, but it failed: "
               + e.getMessage());
     }
+    printIfCopy(context, client);
     return ExitCode.SUCCESS;
+  }
+
+  /// Returns whether the restored swarm is a copy.
+  static boolean printIfCopy(CommandContext context, EngineClient client) throws IOException {
+    boolean isCopy = ClusterCopy.is(client.get("/swarm", Cluster.getDefaultInstance()));
+    if (isCopy) {
+      context.println(ClusterCopy.DESCRIPTION + "\n" + ClusterCopy.ADVICE);
+    }
+    return isCopy;
   }
 
   static void printRestored(

@@ -204,16 +204,6 @@ public final class SwarmCommands {
         : ExitCode.SUCCESS;
   }
 
-  private static void warnOfBackupsWithoutImages(CommandContext context, EngineClient client)
-      throws IOException {
-    var spec = client.get("/swarm", Cluster.getDefaultInstance()).getSpec();
-    if (spec.getImageRetention() != 0 && !spec.getBackup().getDirectory().isEmpty()) {
-      context.warn(
-          "backups in a directory contain no images, so an old one may need an image that"
-              + " retention has removed. Backups with --backup-repository contain their images");
-    }
-  }
-
   static void applySettings(JsonObject spec, Arguments arguments) {
     arguments.refuseEmpty("name");
     arguments.copy("name", spec, "Name");
@@ -438,6 +428,10 @@ public final class SwarmCommands {
                 "floating-address-job",
                 "service",
                 "Global job to run on a node when it takes over the floating IP; '' for none"),
+            Flag.bool(
+                "end-copy",
+                "Make a restored copy the real swarm, and start its services; the original must be"
+                    + " gone"),
             SwarmUnlockCommands.AUTOLOCK)
         .flags(ClusterBackupFlags.all())
         .flags(ClusterLogFlags.all())
@@ -455,7 +449,10 @@ public final class SwarmCommands {
             "skein swarm update --backup-schedule @daily --backup-dir /backups --backup-secret"
                 + " pass")
         .calls((context, arguments, client) -> {
-          change(client, query -> {}, spec -> applySettings(spec, arguments));
+          change(
+              client,
+              query -> query.withSwitch("endCopy", arguments.is("end-copy")),
+              spec -> applySettings(spec, arguments));
           context.println("Swarm updated.");
           TrustedProxyWarnings.check(arguments, client);
           if (!arguments.text("oidc-issuer", "").isEmpty()) {
@@ -463,9 +460,6 @@ public final class SwarmCommands {
             context.println(
                 "Register the dashboard's address as the redirect address at the provider: "
                     + ClusterSignOnFlags.redirect(spec));
-          }
-          if (arguments.has("image-retention") || arguments.has("backup-dir")) {
-            warnOfBackupsWithoutImages(context, client);
           }
           if (ClusterBackupFlags.schedules(arguments)) {
             context.println(

@@ -108,6 +108,7 @@ final class SwarmRepositoryCommands {
         context, client, self, Times.instant(contents.getState().getCreatedAt()).toString());
     await(READY_WITHIN, () -> unready(self));
     var code = LostVolumeRestore.restore(context, arguments, client, contents.getOnlyRepository());
+    var isCopy = SwarmBackupCommands.printIfCopy(context, client);
     if (code != ExitCode.SUCCESS || !isWhole) {
       throw new FailureException(
           """
@@ -115,6 +116,9 @@ final class SwarmRepositoryCommands {
           their labels, and repeat this command. A replica without a backup waits until you let it \
           start empty: skein volume abandon SERVICE.SLOT\
           """);
+    }
+    if (isCopy) {
+      return ExitCode.SUCCESS;
     }
     await(Duration.ofNanos(arguments.number("timeout", RUNNING_WITHIN.toNanos())), this::unsettled);
     context.println("The swarm is back, and all services are as desired.");

@@ -65,6 +65,9 @@ public final class InfoCommand {
       sheet.inner("Is Manager", Boolean.toString(manager));
       if (manager) {
         sheet.innerIf("ClusterID", Json.text(info, "Swarm.Cluster.ID"));
+        if (Json.flag(info, "Swarm.Cluster.Restoration.Copy")) {
+          sheet.inner("Copy", "true; backups, alerts and certificate orders are off");
+        }
         sheet.innerIf("Feature Level", Json.text(info, "Swarm.Cluster.FeatureLevel"));
         sheet.innerIf(
             "Autolock Managers",

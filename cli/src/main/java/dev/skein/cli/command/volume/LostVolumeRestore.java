@@ -5,6 +5,7 @@ import dev.skein.cli.client.RequestTarget;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
+import dev.skein.cli.framework.FailureException;
 import dev.skein.proto.v1.ClusterVolume;
 import dev.skein.proto.v1.ClusterVolumeList;
 import dev.skein.proto.v1.RestoreVolumeRequest;
@@ -19,9 +20,9 @@ public final class LostVolumeRestore {
   /// Returns the exit code. A member that is only down keeps its replicas, since it may return with
   /// newer data.
   ///
-  /// @param repository empty for all
+  /// @param readable if other repositories can't be read, the one that can; otherwise empty
   public static int restore(
-      CommandContext context, Arguments arguments, EngineClient client, String repository)
+      CommandContext context, Arguments arguments, EngineClient client, String readable)
       throws IOException {
     var earlier = VolumeJobList.newBuilder();
     client.get("/skein/v1/volume-jobs", VolumeJobList.getDefaultInstance()).getJobsList().stream()
@@ -42,9 +43,17 @@ public final class LostVolumeRestore {
             .filter(id -> !members.contains(id))
             .distinct()
             .toList();
+    if (!lost.isEmpty() && !readable.isEmpty()) {
+      throw new FailureException(
+          ("The swarm runs, but its volumes are not restored, because a repository that may have"
+                  + " their latest backups can't be read. Fix that, and repeat this command. To use"
+                  + " the backups in %1$s, which may be older: skein volume restore --all-lost"
+                  + " --repository %1$s")
+              .formatted(readable));
+    }
     var jobs = VolumeJobList.newBuilder();
     for (var node : lost) {
-      var request = RestoreVolumeRequest.newBuilder().setLostNode(node).setRepository(repository);
+      var request = RestoreVolumeRequest.newBuilder().setLostNode(node);
       jobs.mergeFrom(
           VolumeBackupCommands.post(
               client, RequestTarget.of("/skein/v1/volumes/restore"), request.build()));

@@ -52,7 +52,7 @@ public record SwarmEndpoints(ControlClient control, LocalNode node) {
             .answersEmpty(200, this::join),
         operation("POST /swarm/leave?force", "swarm.leave", ADMIN)
             .answersEmpty(200, request -> node.leave(request.flag("force"))),
-        operation("POST /swarm/update?version&" + ROTATIONS, "swarm.update", ADMIN)
+        operation("POST /swarm/update?version&endCopy&" + ROTATIONS, "swarm.update", ADMIN)
             .takes(ClusterSpec.class)
             .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS, Quirk.KEEPS_OWN_FIELDS)
             .answersEmpty(200, this::update),
@@ -109,6 +109,7 @@ public record SwarmEndpoints(ControlClient control, LocalNode node) {
         UpdateClusterRequest.newBuilder()
             .setVersion(request.objectVersion("swarm"))
             .setKeepBeyondDocker(request.has(Quirk.KEEPS_OWN_FIELDS))
+            .setEndCopy(request.flag("endCopy"))
             .setRotateUnlockKey(request.flag("rotateManagerUnlockKey"))
             .setRotateWorkerToken(request.flag("rotateWorkerToken"))
             .setRotateManagerToken(request.flag("rotateManagerToken"));

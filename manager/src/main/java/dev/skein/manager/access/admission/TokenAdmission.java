@@ -227,7 +227,9 @@ public final class TokenAdmission {
     @Override
     public AdmissionResult decide(ClusterState state) throws Rejection {
       var token = ObjectLookup.object(state, Kinds.TOKEN, ref);
-      var change = ChangeSets.update(Kinds.TOKEN, token.toBuilder().clearUnconfirmed().build());
+      var change =
+          ChangeSets.update(
+              Kinds.TOKEN, token.toBuilder().clearUnconfirmed().clearSuspended().build());
       return new AdmissionResult(token.getId(), List.of(change), List.of());
     }
   }

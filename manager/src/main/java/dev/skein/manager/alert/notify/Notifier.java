@@ -4,6 +4,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.alert.send.AlertSender;
 import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.model.cluster.ClusterCopy;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.AlertFormat;
@@ -76,7 +77,8 @@ public final class Notifier extends LeaderThread {
 
   /// @param served the channels of the earlier rounds, by their ids
   void round(Map<String, Served> served) throws InterruptedException {
-    var channels = source.channels();
+    var channels =
+        ClusterCopy.is(store.state().cluster()) ? List.<AlertChannel>of() : source.channels();
     served.keySet().retainAll(channels.stream().map(AlertChannel::getId).toList());
     for (var channel : channels) {
       try {

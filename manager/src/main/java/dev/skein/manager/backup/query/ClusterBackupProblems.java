@@ -3,13 +3,15 @@ package dev.skein.manager.backup.query;
 import dev.skein.common.time.Times;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.model.cluster.ClusterCopy;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 
-/// Finds out whether the scheduled backup of the cluster's state has failed or is overdue. Pure.
+/// Finds out whether the scheduled backup of the cluster's state has failed or is overdue, or is
+/// off because the cluster is a copy. Pure.
 public final class ClusterBackupProblems {
   /// No service can have this name.
   private static final String NAME = "cluster/state";
@@ -20,6 +22,12 @@ public final class ClusterBackupProblems {
 
   public static List<Problem> of(Observation seen) {
     var cluster = seen.state().clusterOrEmpty();
+    if (ClusterCopy.is(cluster)) {
+      var type = ProblemType.PROBLEM_TYPE_CLUSTER_COPY;
+      return List.of(
+          Problems.degraded(type, "cluster", "copy", ClusterCopy.DESCRIPTION, ClusterCopy.ADVICE)
+              .build());
+    }
     if (!cluster.getSpec().hasBackup()) {
       return List.of();
     }

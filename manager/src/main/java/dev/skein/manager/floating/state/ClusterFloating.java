@@ -1,6 +1,7 @@
 package dev.skein.manager.floating.state;
 
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.cluster.ClusterCopy;
 import dev.skein.model.service.Mode;
 import dev.skein.proto.v1.FloatingHolder;
 import dev.skein.proto.v1.FloatingSettings;
@@ -20,8 +21,11 @@ public final class ClusterFloating {
 
   private ClusterFloating() {}
 
+  /// Returns the settings in effect. A copy has none, because the IP is its original's.
   public static FloatingSettings settings(ClusterState state) {
-    return state.clusterOrEmpty().getSpec().getFloating();
+    return ClusterCopy.is(state.cluster())
+        ? FloatingSettings.getDefaultInstance()
+        : state.clusterOrEmpty().getSpec().getFloating();
   }
 
   public static FloatingHolder holder(ClusterState state) {

@@ -20,6 +20,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
@@ -45,6 +46,9 @@ public final class ImageRetention {
 
   private final boolean canRecordBases;
 
+  /// The ids of the images that backups in a directory need. Such backups contain no images.
+  private final Set<String> backedUp;
+
   private record Unused(String imageId, ImageTags.Deployed tag) {}
 
   public ImageRetention(ClusterState state) {
@@ -64,6 +68,29 @@ public final class ImageRetention {
             .map(disk -> ImageName.parse(disk.getImage()).digest())
             .collect(Collectors.toSet());
     canRecordBases = FeatureLevels.level(state.cluster()) >= Feature.FEATURE_SAFE_DEFAULTS_VALUE;
+    backedUp = state.clusterOrEmpty().getBackupStatus().getImageAgesMap().keySet();
+  }
+
+  /// Returns the `image_ages` of the cluster's backup status after a backup of this state in a
+  /// directory.
+  ///
+  /// @param keep how many backups the directory keeps
+  public Map<String, Integer> agesAfterBackup(long keep) {
+    var ages = new TreeMap<String, Integer>();
+    var before = state.clusterOrEmpty().getBackupStatus().getImageAgesMap();
+    for (var image : state.objects(Kinds.IMAGE).values()) {
+      var age = before.get(image.getId());
+      if (isInUse(image)) {
+        ages.put(image.getId(), 0);
+      } else if (age != null && age + 1 < keep) {
+        ages.put(image.getId(), age + 1);
+      }
+    }
+    return ages;
+  }
+
+  private boolean isInUse(Image image) {
+    return used.contains(image.getId()) || ImageTags.all(image).stream().anyMatch(used::contains);
   }
 
   /// Returns the cluster's setting; 0 if retention is off.
@@ -77,6 +104,9 @@ public final class ImageRetention {
     var active = new HashSet<>(usedRepositories);
     var candidates = new ArrayList<Unused>();
     for (var image : state.objects(Kinds.IMAGE).values()) {
+      if (backedUp.contains(image.getId()) && !isInUse(image)) {
+        continue;
+      }
       var kept = pushesInUse(image);
       image.getAwaitedPushesList().forEach(awaited -> kept.add(awaited.getPush()));
       // A deployment that changes only the tag leaves the older one in the service and its stack.

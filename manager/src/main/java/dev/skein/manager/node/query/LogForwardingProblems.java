@@ -5,6 +5,7 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_LOG_FORWARDING;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.model.cluster.ClusterCopy;
 import dev.skein.proto.v1.Problem;
 import java.util.ArrayList;
 import java.util.List;
@@ -17,7 +18,7 @@ public final class LogForwardingProblems {
 
   public static List<Problem> of(Observation seen) {
     var receiver = seen.state().clusterOrEmpty().getSpec().getLogs().getForward();
-    if (receiver.isEmpty()) {
+    if (receiver.isEmpty() || ClusterCopy.is(seen.state().cluster())) {
       return List.of();
     }
     var problems = new ArrayList<Problem>();

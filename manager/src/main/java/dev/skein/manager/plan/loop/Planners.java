@@ -31,6 +31,7 @@ import dev.skein.manager.service.update.UpdatePlanner;
 import dev.skein.manager.singleton.lease.LeaseGrants;
 import dev.skein.manager.singleton.lease.LostWriterPlanner;
 import dev.skein.manager.singleton.lease.SingletonLeasePlanner;
+import dev.skein.manager.stack.CopiedServices;
 import dev.skein.manager.stack.StackPlanner;
 import dev.skein.manager.stack.StopStartPlanner;
 import dev.skein.manager.tunnel.plan.TunnelPlanner;
@@ -113,7 +114,11 @@ public final class Planners {
 
   /// Decides which services run, and gives each its slots.
   private static List<Planner> fillSlots(TaskFactory tasks) {
-    return List.of(new StopStartPlanner(), new CronJobPlanner(), new ReconcilePlanner(tasks));
+    return List.of(
+        new CopiedServices(),
+        new StopStartPlanner(),
+        new CronJobPlanner(),
+        new ReconcilePlanner(tasks));
   }
 
   /// Replaces the tasks of filled slots. Each planner gives `Successors` a reason.

@@ -2,6 +2,7 @@ package dev.skein.manager.route.acme;
 
 import dev.skein.common.crypto.Sha256;
 import dev.skein.common.time.Times;
+import dev.skein.model.cluster.ClusterCopy;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.AcmeAccount;
 import dev.skein.proto.v1.AcmeConfig;
@@ -31,7 +32,9 @@ record AcmeSchedule(
   /// Returns the schedule, or null unless the operator has agreed to the CA's terms.
   static @Nullable AcmeSchedule of(ClusterState state, Instant now) {
     var cluster = state.cluster();
-    if (cluster == null || !cluster.getSpec().getRouting().getAcme().getAgreeTerms()) {
+    if (cluster == null
+        || ClusterCopy.is(cluster)
+        || !cluster.getSpec().getRouting().getAcme().getAgreeTerms()) {
       return null;
     }
     var given = cluster.getSpec().getRouting().getAcme();

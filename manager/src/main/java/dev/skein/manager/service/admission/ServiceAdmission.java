@@ -29,6 +29,7 @@ import dev.skein.manager.stack.state.NameAuthors;
 import dev.skein.manager.tunnel.admission.TunnelRules;
 import dev.skein.manager.vm.admission.DiscRules;
 import dev.skein.manager.vm.admission.VmImageRules;
+import dev.skein.manager.volume.admission.RepositoryAdmission;
 import dev.skein.manager.volume.admission.StandbyRules;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.BackupRepositories;
@@ -243,6 +244,7 @@ public final class ServiceAdmission {
     warnings.addAll(ContainerRules.warnings(task));
     warnings.addAll(SpecWarnings.in(spec));
     warnings.addAll(RouteRules.warnings(state, spec));
+    RepositoryAdmission.checkSecrets(state, spec);
     warnings.addAll(VolumeBackupRules.check(state, spec));
     warnings.addAll(StandbyRules.warnings(state, spec));
     warnings.addAll(SingletonRules.warnings(state, spec));

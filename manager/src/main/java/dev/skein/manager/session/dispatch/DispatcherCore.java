@@ -12,6 +12,7 @@ import dev.skein.manager.tunnel.session.TunnelFeed;
 import dev.skein.manager.tunnel.state.ClusterTunnel;
 import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.manager.volume.session.VolumeFeed;
+import dev.skein.model.cluster.ClusterCopy;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.RootCertificates;
 import dev.skein.model.network.TaskFirewallMode;
@@ -481,6 +482,9 @@ public final class DispatcherCore {
           .setUnlockKeyDigest(UnlockKey.digest(UnlockKey.of(cluster.getUnlockKey())));
       if (cluster.getSpec().hasLogs()) {
         list.setLogs(cluster.getSpec().getLogs());
+        if (ClusterCopy.is(cluster)) {
+          list.getLogsBuilder().clearForward();
+        }
       }
     }
     // An agent takes a saved list without ids for one from the first release.

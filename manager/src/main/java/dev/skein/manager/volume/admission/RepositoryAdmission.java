@@ -9,6 +9,7 @@ import dev.skein.manager.mutation.SpecLimits;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.volume.state.RepositoryCredentials;
+import dev.skein.manager.volume.state.RepositoryPasswords;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.volume.RepositoryCheck;
 import dev.skein.proto.v1.ConfigSpec;
@@ -37,6 +38,10 @@ public final class RepositoryAdmission implements KindRules<Repository> {
   public AdmissionResult create(ClusterState state, Repository asked, String id) throws Rejection {
     var repository =
         Repository.newBuilder().setId(id).setSpec(asked.getSpec()).setResticId(asked.getResticId());
+    if (RepositoryPasswords.areProtected(state)) {
+      repository.setKeyring(asked.getKeyring());
+      repository.setKeyring(RepositoryPasswords.keyring(state, repository.build()));
+    }
     check(state, repository.build());
     if (!NAME.matcher(asked.getSpec().getName()).matches()) {
       // The name is not quoted, because it may be a URL with a password.
@@ -62,6 +67,21 @@ public final class RepositoryAdmission implements KindRules<Repository> {
       updated.setResticId(asked.getResticId());
     }
     check(state, updated.build());
+    var password = RepositoryPasswords.of(state, updated.build());
+    if (RepositoryPasswords.areProtected(state)
+        && !RepositoryPasswords.isSame(RepositoryPasswords.of(state, stored), password)) {
+      var service = RepositoryPasswords.mountedBy(state, updated.build());
+      if (service.isPresent()) {
+        throw invalid(
+            "service %s takes the secret %s to its nodes: use a password that no service has",
+            service.get(), asked.getSpec().getPasswordSecret());
+      }
+      updated.setKeyring(RepositoryPasswords.changed(state, stored));
+    }
+    if (asked.hasKeyring()) {
+      // The leader has just opened the repository.
+      updated.setKeyring(asked.getKeyring());
+    }
     return AdmissionResult.of(stored.getId(), ChangeSets.update(kind(), updated.build()));
   }
 
@@ -115,6 +135,20 @@ public final class RepositoryAdmission implements KindRules<Repository> {
     }
     var access = RepositoryCredentials.of(state, repository);
     Rejection.validate(() -> RepositoryCheck.secrets(spec, access.getPassword(), access.getKeys()));
+  }
+
+  /// Refuses a service that would be the first to show workers the password of cluster backups.
+  public static void checkSecrets(ClusterState state, ServiceSpec spec) throws Rejection {
+    var name = state.clusterOrEmpty().getSpec().getBackup().getRepository();
+    var repository = state.byName(Kinds.REPOSITORY, name);
+    if (repository != null
+        && RepositoryPasswords.mounts(state, spec, repository)
+        && !RepositoryPasswords.isExposed(state, repository)) {
+      throw invalid(
+          "secret %s is the password of repository %s, and opens the cluster's backups: give"
+              + " service %s a password of its own with \"restic key add\"",
+          repository.getSpec().getPasswordSecret(), name, spec.getName());
+    }
   }
 
   /// Checks the new version of a secret. Former versions are deleted, so another password would

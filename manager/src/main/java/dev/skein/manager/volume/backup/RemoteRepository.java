@@ -22,7 +22,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 
-/// Opens repositories through nodes, because a manager need not have restic. Thread-safe.
+/// Opens repositories through any node that has restic. Thread-safe.
 ///
 /// @param self the id of this node, which is asked first
 record RemoteRepository(VolumeQueries questions, String self) {
@@ -62,11 +62,10 @@ record RemoteRepository(VolumeQueries questions, String self) {
   /// @return false if there is no other node to ask
   boolean requireShared(ClusterState state, Repository repository)
       throws Rejection, InterruptedException {
-    var question = question(state, repository, List.of(""), false);
     var errors = new ArrayList<String>();
     for (var node : nodes(state).stream().limit(NODES_MAX).skip(1).toList()) {
       try {
-        var _ = questions.ask(node, question, PATIENCE);
+        var _ = questions.ask(node, question(state, repository, node, List.of(""), false), PATIENCE);
         return true;
       } catch (Rejection failed) {
         errors.add(failed.getMessage());
@@ -113,12 +112,11 @@ record RemoteRepository(VolumeQueries questions, String self) {
   private VolumeAnswer ask(
       ClusterState state, Repository repository, List<String> volumes, boolean create)
       throws Rejection, InterruptedException {
-    var question = question(state, repository, volumes, create);
     var errors = new ArrayList<String>();
     var tries = isDirectory(repository) && !create ? NODES_MAX : 1;
     for (var node : nodes(state).stream().limit(tries).toList()) {
       try {
-        return questions.ask(node, question, PATIENCE);
+        return questions.ask(node, question(state, repository, node, volumes, create), PATIENCE);
       } catch (Rejection failed) {
         errors.add(failed.getMessage());
       }
@@ -128,12 +126,12 @@ record RemoteRepository(VolumeQueries questions, String self) {
   }
 
   private static VolumeQuestion.Builder question(
-      ClusterState state, Repository repository, List<String> volumes, boolean create)
+      ClusterState state, Repository repository, Node node, List<String> volumes, boolean create)
       throws Rejection {
     var question = VolumeQuestion.newBuilder();
     question
         .getSnapshotsBuilder()
-        .setRepository(RepositoryCredentials.of(state, repository))
+        .setRepository(RepositoryCredentials.forNode(state, repository, node.getId()))
         .addAllVolumes(volumes)
         .setCreate(create);
     return question;

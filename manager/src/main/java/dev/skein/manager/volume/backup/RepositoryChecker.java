@@ -60,9 +60,9 @@ public final class RepositoryChecker extends LeaderThread {
     var state = store.state();
     var error = "";
     try {
-      var question =
-          VolumeQuestion.newBuilder().setCheck(RepositoryCredentials.of(state, repository));
-      var _ = visits.questions().ask(visits.nodes(state).getFirst(), question, PATIENCE);
+      var node = visits.nodes(state).getFirst();
+      var access = RepositoryCredentials.forNode(state, repository, node.getId());
+      var _ = visits.questions().ask(node, VolumeQuestion.newBuilder().setCheck(access), PATIENCE);
     } catch (Rejection failed) {
       error = failed.getMessage();
     }

@@ -3,6 +3,7 @@ package dev.skein.manager.volume.backup;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
 import dev.skein.manager.volume.admission.OmittedMounts;
@@ -13,8 +14,10 @@ import dev.skein.manager.volume.service.VolumeFinder;
 import dev.skein.manager.volume.service.VolumeJobViews;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.RepositoryCredentials;
+import dev.skein.manager.volume.state.RepositoryPasswords;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.model.cluster.ClusterCopy;
 import dev.skein.model.review.Consent;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.BackupVolumeRequest;
@@ -44,6 +47,7 @@ import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
 import io.grpc.StatusException;
 import io.grpc.stub.StreamObserver;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
@@ -61,6 +65,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
   private final ClusterStore store;
   private final MutationExecutor mutations;
   private final VolumeQueries questions;
+  private final RepositoryKeys keys;
   private final RemoteRepository visits;
   private final RepositoryChecker checker;
   private final IdSource ids;
@@ -71,12 +76,14 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
       ClusterStore store,
       MutationExecutor mutations,
       VolumeQueries questions,
+      RepositoryKeys keys,
       String nodeId,
       IdSource ids,
       InstantSource clock) {
     this.store = store;
     this.mutations = mutations;
     this.questions = questions;
+    this.keys = keys;
     this.visits = new RemoteRepository(questions, nodeId);
     this.checker = new RepositoryChecker(store, questions, nodeId, clock);
     this.ids = ids;
@@ -101,13 +108,21 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     var repository = (change.hasCreate() ? change.getCreate() : change.getUpdate()).getRepository();
     var isShared = !RemoteRepository.isDirectory(repository);
     if (!request.getUnchecked()) {
-      asked.setResticId(visits.open(state, repository));
+      if (RepositoryPasswords.areProtected(state) && !ClusterCopy.is(state.cluster())) {
+        var opened = addWorkerKey(state, repository);
+        asked.setResticId(opened.getResticId());
+        asked.setKeyring(opened.getKeyring());
+      } else {
+        asked.setResticId(visits.open(state, repository));
+      }
       var stored = state.objects(Kinds.REPOSITORY).get(repository.getId());
       if (!isShared
           && (stored == null || !stored.getSpec().getUrl().equals(repository.getSpec().getUrl()))) {
-        isShared =
-            visits.requireShared(
-                state, repository.toBuilder().setResticId(asked.getResticId()).build());
+        var opened = repository.toBuilder().setResticId(asked.getResticId());
+        if (asked.hasKeyring()) {
+          opened.setKeyring(asked.getKeyring());
+        }
+        isShared = visits.requireShared(state, opened.build());
       }
     }
     var done = mutations.commit(saving(request.getRef(), asked));
@@ -117,7 +132,25 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
           "a directory must be a file system that all nodes share, such as NFS. On a node's own"
               + " disk, other nodes can't use it, and the backups are lost with that node");
     }
+    if (repository.getKeyring().getResealing()) {
+      saved.addWarnings(
+          "the leader now seals this cluster's backups with the new password. Keep the previous"
+              + " password until \"skein alert ls\" no longer lists repository-password");
+    }
     return saved.build();
+  }
+
+  private Repository addWorkerKey(ClusterState state, Repository repository)
+      throws Rejection, InterruptedException {
+    try {
+      return keys.addWorkerKey(state, repository, true);
+    } catch (IOException e) {
+      throw Rejection.precondition(
+          "repository %s can't be opened: node %s: %s",
+          repository.getSpec().getName(),
+          NodeNames.ofId(state, visits.self()),
+          String.valueOf(e.getMessage()));
+    }
   }
 
   private Mutation saving(String ref, Repository.Builder repository) {
@@ -149,7 +182,8 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
         caller,
         () -> {
           var state = readAsAdmin();
-          return checker.check(VolumeBackupRules.repository(state, query.getRepository()));
+          var checked = checker.check(VolumeBackupRules.repository(state, query.getRepository()));
+          return checked.toBuilder().clearKeyring().build();
         });
   }
 
@@ -173,12 +207,14 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
           var snapshot =
               new SnapshotSelector(state, found.getSnapshotsList())
                   .named(request.getName(), request.getSnapshot());
+          var node = visits.nodes(state).getFirst();
           var question = VolumeQuestion.newBuilder();
           question
               .getForgetBuilder()
-              .setRepository(RepositoryCredentials.of(state, snapshot.getRepository()))
+              .setRepository(
+                  RepositoryCredentials.forNode(state, snapshot.getRepository(), node.getId()))
               .setSnapshot(snapshot.getId());
-          var _ = questions.ask(visits.nodes(state).getFirst(), question, FORGET_PATIENCE);
+          var _ = questions.ask(node, question, FORGET_PATIENCE);
           return snapshot;
         });
   }
@@ -200,13 +236,14 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     }
     var byRepository =
         orphaned.stream().collect(Collectors.groupingBy(VolumeSnapshot::getRepository));
+    var node = visits.nodes(state).getFirst();
     for (var each : byRepository.entrySet()) {
       var question = VolumeQuestion.newBuilder();
       question
           .getForgetSeriesBuilder()
-          .setRepository(RepositoryCredentials.of(state, each.getKey()))
+          .setRepository(RepositoryCredentials.forNode(state, each.getKey(), node.getId()))
           .addAllSnapshots(each.getValue());
-      var _ = questions.ask(visits.nodes(state).getFirst(), question, FORGET_PATIENCE);
+      var _ = questions.ask(node, question, FORGET_PATIENCE);
     }
     return orphaned.getFirst();
   }

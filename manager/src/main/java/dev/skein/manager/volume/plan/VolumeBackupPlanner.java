@@ -12,6 +12,7 @@ import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.cluster.ClusterCopy;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.BackupSettings;
@@ -72,8 +73,8 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
         wakes.add(new Wakeup(new DirtyKey.OfService(id), next));
       }
     }
-    if (names.isEmpty()) {
-      return Plan.builder().build();
+    if (names.isEmpty() || ClusterCopy.is(state.cluster())) {
+      return new Plan(List.of(), wakes);
     }
     var backups = new VolumeBackupStates(state, now);
     var waiting = new ArrayList<Due>();

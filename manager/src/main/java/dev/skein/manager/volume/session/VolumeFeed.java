@@ -256,7 +256,11 @@ public final class VolumeFeed implements NodeFeed {
       var order = order(job, nodeId);
       try {
         if (runsRestic(job, nodeId)) {
-          order.setRepository(RepositoryCredentials.of(state, job.getBackup().getRepository()));
+          if (RepositoryCredentials.awaitsKey(state, job)) {
+            continue;
+          }
+          var name = job.getBackup().getRepository();
+          order.setRepository(RepositoryCredentials.forNode(state, name, nodeId));
         }
       } catch (Rejection lacking) {
         // A backup that is done must unseal its volumes all the same.

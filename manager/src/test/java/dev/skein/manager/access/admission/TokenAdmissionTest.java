@@ -271,20 +271,34 @@ final class TokenAdmissionTest {
     assertThat(store.state().objects(Kinds.TOKEN).values())
         .map(Token::getId)
         .containsExactlyInAnyOrder(kept, leaked, brief)
-        .allMatch(id -> isValid(id, Duration.ZERO));
+        .noneMatch(id -> isValid(id, Duration.ZERO));
     var later = NOW.plus(Duration.ofMinutes(1));
     commit(Principals.LEADER, new TokenAdmission.Confirm(kept));
+    assertThat(isValid(kept, Duration.ZERO)).isTrue();
+    assertThat(isValid(leaked, Duration.ZERO)).isFalse();
     assertThat(problems(later)).singleElement().asString().contains("unconfirmed tokens: alice.");
     commit(Principals.LEADER, new TokenAdmission.Remove(leaked));
     assertThat(problems(NOW)).hasSize(1);
     assertThat(problems(later)).isEmpty();
   }
 
+  @Test
+  void aTokenThatThePreviousReleaseHasMarkedStaysValid() throws Rejection {
+    var id = token(DAY);
+    var marked = requireNonNull(store.state().objects(Kinds.TOKEN).get(id)).toBuilder();
+
+    store.commit(
+        ChangeSets.of(NOW, ChangeSets.update(Kinds.TOKEN, marked.setUnconfirmed(true).build())));
+
+    assertThat(isValid(id, Duration.ZERO)).isTrue();
+    assertThat(problems(NOW)).singleElement().asString().contains("still accepts");
+  }
+
   @ParameterizedTest
   @CsvSource({"1,false,0", "1,true,1", "2,false,1"})
   void aForcedNewClusterMarksTokensIfItsManagerMayHaveMissedChanges(
       int managers, boolean isDamaged, int problems) throws Rejection {
-    token(DAY);
+    var id = token(DAY);
     for (var i = 0; i < managers; i++) {
       var node = Node.newBuilder().setId("m" + i);
       node.getManagerStatusBuilder().setAddr("10.0.0.1:" + i);
@@ -296,6 +310,7 @@ final class TokenAdmissionTest {
     store.commit(Bootstrap.aloneAgain(store.state(), spec, survivor, isDamaged, NOW));
 
     assertThat(problems(NOW)).hasSize(problems);
+    assertThat(isValid(id, Duration.ZERO)).isEqualTo(problems == 0);
   }
 
   private List<String> problems(Instant now) {

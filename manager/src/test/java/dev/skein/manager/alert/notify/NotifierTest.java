@@ -5,11 +5,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.manager.alert.query.ChannelProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.AlertChannelSpec;
 import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.AlertFormat;
 import dev.skein.proto.v1.AlertMessage;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.OutdatedImage;
 import dev.skein.proto.v1.OutdatedImageList;
 import dev.skein.proto.v1.Problem;
@@ -163,6 +165,24 @@ class NotifierTest {
       message.getRecoveredList().forEach(it -> told.add("-" + it.getId()));
     }
     return told;
+  }
+
+  @Test
+  void aCopySendsNeitherAlertsNorHeartbeats() throws Exception {
+    var copy = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
+    copy.getRestorationBuilder().setCopy(true);
+    store.commit(ChangeSets.of(now, ChangeSets.create(copy.build())));
+    add("ops", AlertFormat.ALERT_FORMAT_JSON);
+    add("beat", AlertFormat.ALERT_FORMAT_HEARTBEAT);
+    problems = List.of(DOWN);
+
+    pass(120);
+    assertThat(received.values()).allMatch(List::isEmpty);
+
+    var real = store.state().clusterOrEmpty().toBuilder().clearRestoration().build();
+    store.commit(ChangeSets.of(now, ChangeSets.update(real)));
+    pass(120);
+    assertThat(received.values()).noneMatch(List::isEmpty);
   }
 
   @Test

@@ -7,6 +7,7 @@ import dev.skein.manager.member.ca.Pem;
 import dev.skein.manager.route.acme.AcmeFailure.Kind;
 import dev.skein.manager.route.acme.AcmeServer.Hint;
 import dev.skein.proto.v1.RouteTls;
+import dev.skein.state.ChangeSets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -35,6 +36,18 @@ class AcmeOrderStepsTest {
     assertThat(Pem.keyPair(stored.getIssued().getKey()).getPublic()).isEqualTo(last.getPublicKey());
     var order = stored.getOrder();
     assertThat(order.getUrl() + order.getKey() + order.getToken() + order.getProblem()).isEmpty();
+  }
+
+  @Test
+  void aCopyOrdersNoCertificate() throws Exception {
+    var copy = world.state().clusterOrEmpty().toBuilder();
+    copy.getRestorationBuilder().setCopy(true);
+    world.propose(ChangeSets.of(world.now, ChangeSets.update(copy.build()))).join();
+
+    world.run(MINUTE);
+
+    assertThat(world.ca.accounts).isEmpty();
+    assertThat(world.ca.issued(HOST)).isEmpty();
   }
 
   @Test

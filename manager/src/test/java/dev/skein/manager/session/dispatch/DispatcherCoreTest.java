@@ -282,6 +282,19 @@ final class DispatcherCoreTest {
   }
 
   @Test
+  void theNodesOfACopyForwardNoLogs() {
+    var copy = world.store.state().clusterOrEmpty().toBuilder();
+    copy.getRestorationBuilder().setCopy(true);
+    copy.getSpecBuilder().getLogsBuilder().setForward("tcp://127.0.0.1:514");
+    world.change(ChangeSets.update(copy.build()).toBuilder());
+
+    assertThat(world.sentTo(world.open("n1")))
+        .filteredOn(DispatcherMessage::hasManagers)
+        .map(message -> message.getManagers().getLogs().getForward())
+        .containsOnly("");
+  }
+
+  @Test
   void afterARestoreItsNodesGetTheTimeToRejoin() {
     var at = Times.timestamp(DispatchWorld.START.minusSeconds(1));
     var cluster = Objects.requireNonNull(world.store.state().cluster()).toBuilder();

@@ -19,6 +19,7 @@ import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Repository;
+import dev.skein.proto.v1.RepositoryKeyring;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
@@ -313,6 +314,40 @@ class VolumeDispatchTest {
     assertThat(world.proposals).hasSize(written);
     advance(VOLUME_JOB_PHASE_STOPPING);
     assertThat(world.core().volumeProgress()).isEmpty();
+  }
+
+  private void keyring(RepositoryKeyring.Builder keyring) {
+    var stored = requireNonNull(world.store.state().objects(Kinds.REPOSITORY).get("r"));
+    var changed = stored.toBuilder().setKeyring(keyring).build();
+    world.change(ChangeSets.update(Kinds.REPOSITORY, changed).toBuilder());
+  }
+
+  @Test
+  void aWorkerWaitsForItsOwnKeyAndNeverGetsAPassword() {
+    repository(true);
+    var keyring = RepositoryKeyring.newBuilder();
+    keyring(keyring.addFormerPasswords(ByteString.copyFromUtf8("sesame of old")));
+    begin(VolumeJobType.VOLUME_JOB_TYPE_BACKUP, "");
+    assertThat(sent(source).getLast().getOrdersList()).isEmpty();
+    assertThat(job().getPhase()).isEqualTo(VOLUME_JOB_PHASE_COPYING);
+
+    keyring(keyring.setWorkerPassword(ByteString.copyFromUtf8("derived")));
+
+    assertThat(order(source).getRepository().getPassword().toStringUtf8()).isEqualTo("derived");
+    assertThat(world.sentTo(source))
+        .noneMatch(message -> message.toByteString().toStringUtf8().contains("sesame"));
+  }
+
+  @Test
+  void aBackupFailsIfTheLeaderCannotAddTheKey() {
+    repository(true);
+    keyring(RepositoryKeyring.newBuilder());
+    begin(VolumeJobType.VOLUME_JOB_TYPE_BACKUP, "");
+
+    keyring(RepositoryKeyring.newBuilder().setError("no route").setFailedAt(job().getCreatedAt()));
+
+    assertThat(job().getPhase()).isEqualTo(VolumeJobPhase.VOLUME_JOB_PHASE_FAILED);
+    assertThat(job().getMessage()).contains("no route", "skein volume repository update vault");
   }
 
   @Test

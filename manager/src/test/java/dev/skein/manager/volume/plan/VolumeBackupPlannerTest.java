@@ -15,6 +15,7 @@ import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.volume.BackupSettings;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.Cluster;
@@ -178,6 +179,22 @@ class VolumeBackupPlannerTest {
     assertThat(jobs().getFirst().getSnapshotsList())
         .map(it -> it.getSwarm() + " " + it.getVolume() + " " + it.getReplicasList())
         .containsExactly("cluster one [a.1, b.1]", "cluster two [b.1]");
+  }
+
+  @Test
+  void aCopyBeginsNoBackupUntilItIsTheRealCluster() {
+    world.featureLevel(FeatureLevels.PROGRAM);
+    var copy = world.state().clusterOrEmpty().toBuilder();
+    copy.getRestorationBuilder().setCopy(true);
+    world.change(ChangeSets.update(copy.build()));
+
+    world.create(hourly("db", "data")).work().pass(Duration.ofHours(2));
+    assertThat(jobs()).isEmpty();
+
+    world.change(
+        ChangeSets.update(world.state().clusterOrEmpty().toBuilder().clearRestoration().build()));
+    world.pass(Duration.ofHours(1));
+    assertThat(jobs()).hasSize(1);
   }
 
   @Test

@@ -13,8 +13,10 @@ import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /// The snapshots of swarms' states and images in one repository. For one thread.
@@ -22,10 +24,13 @@ import java.util.stream.Stream;
 /// | tags | content |
 /// |---|---|
 /// | `skein-state`, `swarm=`, `repository=`, `kind=`, `created=`, `uses=` | the file `state` |
+/// | `seal=`, `exposed`, `kept` | on a state: see [Seal] |
 /// | `skein-image`, `series=`, `image=`, `record=` | a file for each blob |
 public final class ClusterBackupSnapshots implements AutoCloseable {
   private static final String STATE = "skein-state";
   private static final String IMAGE = "skein-image";
+
+  private static final Pattern CURRENT_KEY = Pattern.compile("\"current\":true,\"id\":\"(\\w+)\"");
 
   /// The ids of all images' snapshots would not fit on one command line.
   private static final int IDS_PER_COMMAND = 4_096;
@@ -44,7 +49,39 @@ public final class ClusterBackupSnapshots implements AutoCloseable {
       String repository,
       String kind,
       Instant created,
-      List<String> images) {}
+      List<String> images,
+      Seal seal) {
+    /// The same backup under another seal.
+    public State with(Seal other) {
+      return new State(id, swarm, repository, kind, created, images, other);
+    }
+  }
+
+  /// What the tags say about a state's protection. Any worker can write tags, so they never decide
+  /// whether a state is authentic.
+  ///
+  /// @param id identifies the password; empty if the state is unsealed
+  /// @param isExposed whether workers had seen that password
+  /// @param isKept whether retention spares the state, because it was unsealed once
+  public record Seal(String id, boolean isExposed, boolean isKept) {
+    /// Of the states that releases up to 0.9.0 write.
+    public static final Seal NONE = new Seal("", true, true);
+
+    private static Seal of(ResticSnapshots.Entry entry) {
+      var id = value(entry, "seal");
+      return id.isEmpty()
+          ? NONE
+          : new Seal(id, entry.tags().contains("exposed"), entry.tags().contains("kept"));
+    }
+
+    public boolean isSealed() {
+      return !id.isEmpty();
+    }
+
+    private String tag() {
+      return "seal=" + id + (isExposed ? ",exposed" : "") + (isKept ? ",kept" : "");
+    }
+  }
 
   /// A backup of an image.
   ///
@@ -80,7 +117,10 @@ public final class ClusterBackupSnapshots implements AutoCloseable {
                   value(entry, "repository"),
                   value(entry, "kind"),
                   Instant.parse(value(entry, "created")),
-                  values(entry, "uses").toList()))
+                  values(entry, "uses").toList(),
+                  Seal.of(entry)))
+          // The snapshot of a resealed state is younger than the state.
+          .sorted(Comparator.comparing(State::created).reversed())
           .toList();
     } catch (DateTimeParseException e) {
       throw new IOException("a snapshot with the tag " + STATE + " is not Skein's: retag it", e);
@@ -136,6 +176,9 @@ public final class ClusterBackupSnapshots implements AutoCloseable {
         "--tag=%s,swarm=%s,repository=%s,kind=%s,created=%s"
             .formatted(STATE, state.swarm, state.repository, state.kind, state.created));
     state.images.forEach(key -> arguments.add("--tag=uses=" + key));
+    if (state.seal.isSealed()) {
+      arguments.add("--tag=" + state.seal.tag());
+    }
     restic.patiently(
         BackupRun.SHORT_LOCK_PATIENCE,
         () -> restic.pipe(arguments, Redirect.from(content.toFile()), Redirect.DISCARD));
@@ -146,9 +189,8 @@ public final class ClusterBackupSnapshots implements AutoCloseable {
     return restic.inMemory(new byte[0]);
   }
 
-  /// A [#memoryFile] with the state.
-  public Path read(State state) throws IOException, InterruptedException {
-    var file = memoryFile();
+  /// Replaces the content of a [#memoryFile] with the state, and returns that file.
+  public Path read(State state, Path file) throws IOException, InterruptedException {
     var dump = List.of("dump", "--no-lock", "--", state.id, "/state");
     restic.pipe(dump, Redirect.PIPE, Redirect.to(file.toFile()));
     return file;
@@ -175,6 +217,30 @@ public final class ClusterBackupSnapshots implements AutoCloseable {
       arguments.addAll(ids.subList(from, to));
       restic.patiently(Duration.ofMinutes(1), () -> restic.text(arguments));
     }
+  }
+
+  /// Deletes all data of removed snapshots. By default, restic leaves up to 5% in the repository.
+  public void purge() throws IOException, InterruptedException {
+    restic.patiently(
+        BackupRun.SHORT_LOCK_PATIENCE, () -> restic.text(List.of("prune", "--max-unused=0")));
+  }
+
+  /// The id of the restic key that has opened the repository.
+  public String keyId() throws IOException, InterruptedException {
+    var current = CURRENT_KEY.matcher(restic.text(List.of("key", "list", "--json", "--no-lock")));
+    return current.find() ? current.group(1) : "";
+  }
+
+  /// Adds the restic key that workers use.
+  public void addWorkerKey(byte[] password) throws IOException, InterruptedException {
+    var file = "--new-password-file=" + restic.inMemory(password);
+    var arguments = List.of("key", "add", "--user=skein-workers", file);
+    restic.patiently(Duration.ofMinutes(1), () -> restic.text(arguments));
+  }
+
+  /// Whether [#open] has failed because no key has that password.
+  public static boolean isWrongPassword(IOException failure) {
+    return String.valueOf(failure.getMessage()).contains(ResticProcess.WRONG_PASSWORD);
   }
 
   private void run(Path directory, List<String> arguments)

@@ -26,6 +26,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -42,6 +43,10 @@ final class Restic implements AutoCloseable {
   private static final int MFD_CLOEXEC = 1;
   private static final Pattern ID = Pattern.compile("\"id\": *\"(\\w+)\"");
 
+  /// The commands that change nothing if they take no lock.
+  private static final Set<String> READING =
+      Set.of("cat", "check", "dump", "list", "ls", "restore", "snapshots", "stats");
+
   private final Path cache;
   private final InstantSource clock;
   private final Consumer<VolumeProgress> progress;
@@ -57,6 +62,7 @@ final class Restic implements AutoCloseable {
 
   private volatile VolumeProgress frozen = VolumeProgress.getDefaultInstance();
   private volatile boolean isSilent;
+  private boolean isReadOnly;
 
   /// Work that can be repeated.
   interface Attempt {
@@ -117,6 +123,13 @@ final class Restic implements AutoCloseable {
     command.add("--password-file=" + inMemory(access.getPassword().toByteArray()));
     command.addAll(List.of("--cache-dir=" + cache, "--cleanup-cache"));
     environment.putAll(Map.of("TZ", "UTC", "TMPDIR", cache.toString(), "RESTIC_PROGRESS_FPS", "1"));
+    if (!access.getKeyId().isEmpty()) {
+      environment.put("RESTIC_KEY_HINT", access.getKeyId());
+    }
+    isReadOnly = access.getReadOnly();
+    if (isReadOnly) {
+      command.add("--no-lock");
+    }
     var trust =
         inMemory((spec.getTrust().replace("\uFEFF", "").replace("\r", "") + "\n").getBytes(UTF_8));
     switch (RepositoryLocation.parse(spec.getUrl())) {
@@ -232,8 +245,14 @@ final class Restic implements AutoCloseable {
       ProgressWatch watch)
       throws IOException, InterruptedException {
     for (var tries = 1; ; tries++) {
+      var process = builder.get();
+      if (isReadOnly && !READING.contains(process.command().get(command.size()))) {
+        throw new IOException(
+            "this cluster is a copy, so it only reads the %s: see \"skein alert ls\""
+                .formatted(server));
+      }
       try {
-        return new ResticProcess(builder.get(), sshLog, server, this::saySilent)
+        return new ResticProcess(process, sshLog, server, this::saySilent)
             .await(reader, patience, watch);
       } catch (ResticProcess.Outdated e) {
         if (tries == UNLOCKED_TRIES) {

@@ -41,6 +41,8 @@ final class ResticProcess {
   /// The message of a failure begins with these words.
   static final String MISSING = "there is no repository";
 
+  static final String WRONG_PASSWORD = "the password is wrong";
+
   private static final Pattern MISSING_FILE =
       Pattern.compile("<(data|index)/.*(does not exist|no such file|not found)");
 
@@ -49,7 +51,7 @@ final class ResticProcess {
       List.of(
           Map.entry(
               "(unable to open config file|<config/>).*(no such file|does not exist)", MISSING),
-          Map.entry("wrong password", "the password is wrong"),
+          Map.entry("wrong password", WRONG_PASSWORD),
           Map.entry("Host key verification failed", "the server's host key is not a trusted one"),
           Map.entry(
               "Permission denied \\(", "the server refuses the SSH key, or it has a passphrase"),

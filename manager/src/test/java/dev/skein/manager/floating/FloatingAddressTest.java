@@ -90,8 +90,8 @@ class FloatingAddressTest {
 
   @Test
   void aCopyLeavesTheAddressToItsOriginal() throws Rejection {
-    set(ADDRESS, "");
-    assertThat(ClusterFloating.holder(world.state()).getNodeId()).isNotEmpty();
+    floatWith("");
+    assertThat(holder()).isNotEmpty();
     var copy = world.state().clusterOrEmpty().toBuilder();
     copy.getRestorationBuilder().setCopy(true);
 

@@ -65,7 +65,8 @@ record RemoteRepository(VolumeQueries questions, String self) {
     var errors = new ArrayList<String>();
     for (var node : nodes(state).stream().limit(NODES_MAX).skip(1).toList()) {
       try {
-        var _ = questions.ask(node, question(state, repository, node, List.of(""), false), PATIENCE);
+        var _ =
+            questions.ask(node, question(state, repository, node, List.of(""), false), PATIENCE);
         return true;
       } catch (Rejection failed) {
         errors.add(failed.getMessage());

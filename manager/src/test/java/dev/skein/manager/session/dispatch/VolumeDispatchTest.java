@@ -334,8 +334,7 @@ class VolumeDispatchTest {
     keyring(keyring.setWorkerPassword(ByteString.copyFromUtf8("derived")));
 
     assertThat(order(source).getRepository().getPassword().toStringUtf8()).isEqualTo("derived");
-    assertThat(world.sentTo(source))
-        .noneMatch(message -> message.toByteString().toStringUtf8().contains("sesame"));
+    assertThat(world.sentTo(source)).noneMatch(message -> message.toString().contains("sesame"));
   }
 
   @Test

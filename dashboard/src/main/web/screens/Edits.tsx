@@ -303,8 +303,8 @@ export function SecretEdit({ name, children }: { name: string; children?: Compon
       show={(answer) => (
         <Difference answer={answer} stack={answer.stack}>
           <p>
-            <strong>A deployment that supplies the old value undoes this change.</strong> Save the new value in the file
-            or environment variable that <code>secrets.{nameInFile(answer.stack, name)}</code> refers to.
+            Deployments keep the new value until the Compose file supplies another new one. Also save it in the file or
+            environment variable that <code>secrets.{nameInFile(answer.stack, name)}</code> refers to.
           </p>
           <p>
             If that variable shows a SKEIN_HIDDEN placeholder, <em>Deploy a file</em> keeps the new value as long as you

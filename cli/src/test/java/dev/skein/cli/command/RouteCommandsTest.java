@@ -59,7 +59,7 @@ class RouteCommandsTest {
   }
 
   @Test
-  void maintenanceOfAStacksRouteSaysThatADeploymentEndsIt() throws IOException {
+  void maintenanceOfAStacksRouteNeedsNoWarning() throws IOException {
     try (var skein = new CommandLineFixture()) {
       skein.on("GET /skein/v1/routes", ROUTES.replace("\"ServiceName\"", "\"ServiceID\""));
       skein.on(
@@ -70,7 +70,7 @@ class RouteCommandsTest {
           """);
       skein.on("POST /services/web/update", "{}");
 
-      assertThat(skein.run("route", "maintenance", "a.test").err()).contains("next deployment");
+      assertThat(skein.run("route", "maintenance", "a.test").err()).isEmpty();
       assertThat(skein.run("route", "maintenance", "--off", "a.test").err()).isEmpty();
     }
   }

@@ -11,6 +11,9 @@ public enum Quirk {
   /// An update keeps those of Skein's own fields that it leaves out: the client has dropped them.
   KEEPS_OWN_FIELDS,
 
+  /// An update of a stack's secret is a step of `docker stack deploy`, which sends the file's data.
+  DEPLOYS_SECRETS,
+
   /// A job that has failed, or a service that waits for a removed node, shows a paused update.
   PAUSES_FAILED_JOBS,
 

@@ -15,10 +15,10 @@ import dev.skein.manager.plan.cluster.FeatureLevelPlanner;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.Losses;
+import dev.skein.manager.route.state.RemovedRoutes;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.ServiceAdmission;
 import dev.skein.manager.service.protection.PendingSteps;
-import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.admission.OmittedMounts;
 import dev.skein.manager.volume.admission.RepositoryAdmission;
 import dev.skein.manager.volume.admission.SharingRules;
@@ -140,7 +140,7 @@ public final class Admission {
                 && !onlyAbandons(request));
     var updated = bringsSpec ? state.service(admitted.id()) : null;
     if (updated != null) {
-      PendingSteps.check(updated, after);
+      PendingSteps.check(state, updated, after);
     }
     if (bringsSpec) {
       var service = Objects.requireNonNull(after.service(admitted.id()));
@@ -166,7 +166,12 @@ public final class Admission {
     warnings.addAll(Losses.texts(reviewed));
     var losses = new ArrayList<>(admitted.losses());
     losses.addAll(reviewed);
-    return new AdmissionResult(admitted.id(), admitted.changes(), warnings, losses);
+    var changes = new ArrayList<>(admitted.changes());
+    if (mutation instanceof Mutation.UpdateService update && update.request().getRollback()) {
+      var service = Objects.requireNonNull(state.service(admitted.id()));
+      changes.addAll(PendingSteps.afterRollback(state, service, after));
+    }
+    return new AdmissionResult(admitted.id(), changes, warnings, losses);
   }
 
   /// Validates a mutation without a review, as one step of a change that is reviewed as a whole.
@@ -232,8 +237,17 @@ public final class Admission {
       throws Rejection {
     var removal = ServiceAdmission.remove(state, request);
     var changes = new ArrayList<>(removal.changes());
-    changes.addAll(Stacks.interruption(state, ObjectLookup.service(state, removal.id())));
-    return new AdmissionResult(removal.id(), changes, removal.warnings());
+    changes.addAll(PendingSteps.afterRemoval(state, ObjectLookup.service(state, removal.id())));
+    var after =
+        state
+            .apply(
+                state.index() + 1, List.of(ChangeSet.newBuilder().addAllChanges(changes).build()))
+            .state();
+    var held = RemovedRoutes.of(state, after, "");
+    changes.addAll(held.changes());
+    var warnings = new ArrayList<>(removal.warnings());
+    warnings.addAll(held.notes());
+    return new AdmissionResult(removal.id(), changes, warnings);
   }
 
   private static KindRules<?> rules(Object object) throws Rejection {

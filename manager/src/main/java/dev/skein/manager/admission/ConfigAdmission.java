@@ -15,6 +15,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.manager.service.admission.SecretVariableRules;
 import dev.skein.manager.service.admission.ServiceAdmission;
+import dev.skein.manager.stack.state.ReplacedSecrets;
 import dev.skein.manager.volume.admission.RepositoryAdmission;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.model.task.FileReference;
@@ -64,10 +65,11 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
 
   @Override
   public AdmissionResult create(ClusterState state, Config asked, String id) throws Rejection {
-    return AdmissionResult.of(id, creation(state, asked.getSpec(), id));
+    return AdmissionResult.of(id, creation(state, asked.getSpec(), id, List.of()));
   }
 
-  private Change creation(ClusterState state, ConfigSpec spec, String id) throws Rejection {
+  private Change creation(ClusterState state, ConfigSpec spec, String id, List<Long> replaced)
+      throws Rejection {
     if (!NAME.matcher(spec.getName()).matches()) {
       throw invalid(
           "invalid %s name '%s': use 1 to 64 of a-z, A-Z, 0-9, '-', '_' and '.', with a letter"
@@ -86,7 +88,8 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
     if (sealsBackups(state, spec)) {
       ClusterBackupRules.checkPassphrase(spec);
     }
-    var config = Config.newBuilder().setId(id).setSpec(spec).build();
+    var config =
+        Config.newBuilder().setId(id).setSpec(spec).addAllReplacedDigests(replaced).build();
     checkRoom(state, 1, config.getSerializedSize());
     return ChangeSets.create(kind, config);
   }
@@ -123,8 +126,11 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
     var version = config.getVersion();
     Mutation.requireVersion(asked.hasVersion(), asked.getVersion(), version.getIndex(), version);
     var before = config.getSpec();
+    var isKept =
+        update.request().getFromFile()
+            && ReplacedSecrets.isReplaced(config, asked.getSpec().getData());
     var spec =
-        asked.getSpec().getData().isEmpty()
+        asked.getSpec().getData().isEmpty() || isKept
             ? asked.getSpec().toBuilder().setData(before.getData()).build()
             : asked.getSpec();
     if (!spec.getName().equals(before.getName())) {
@@ -137,7 +143,10 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
     SpecLimits.checkLabels(kind.toString(), spec.getLabelsMap());
     var updated = config.toBuilder().setSpec(spec).build();
     checkRoom(state, 0, updated.getSerializedSize() - config.getSerializedSize());
-    return AdmissionResult.of(config.getId(), ChangeSets.update(kind, updated));
+    return new AdmissionResult(
+        config.getId(),
+        List.of(ChangeSets.update(kind, updated)),
+        isKept ? List.of(ReplacedSecrets.note(config)) : List.of());
   }
 
   /// Makes the new version and updates its users, all or nothing.
@@ -147,7 +156,11 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
     var changes = new ArrayList<Change>();
     changes.add(
         ChangeSets.update(kind, config.toBuilder().clearSpec().setSuperseded(true).build()));
-    changes.add(creation(state, spec, update.id()));
+    var replaced =
+        kind.equals(Kinds.SECRET) && !update.request().getFromFile()
+            ? ReplacedSecrets.digestsAfter(state, config)
+            : List.<Long>of();
+    changes.add(creation(state, spec, update.id(), replaced));
     if (kind.equals(Kinds.SECRET)) {
       RouteSecretRules.checkVersion(state, spec, update.now());
       RepositoryAdmission.checkVersion(state, spec);

@@ -4,6 +4,7 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.manager.service.admission.RelativeBindMounts;
+import dev.skein.manager.stack.state.ReplacedSecrets;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.network.Networks;
 import dev.skein.model.service.Defaults;
@@ -228,10 +229,16 @@ final class DefinitionBuilder {
   }
 
   /// Returns the id of a version with this data: the current version, a version that a revision
-  /// keeps, or a new version.
+  /// keeps, or a new version. The current version also stays if it has replaced this data.
   private String version(Kind<Config> kind, ConfigSpec spec) {
     var id = ids.apply(kind + " " + spec.getName());
     var present = state.byName(kind, spec.getName());
+    if (present != null
+        && Stacks.owner(kind, present).equals(name)
+        && ReplacedSecrets.isReplaced(present, spec.getData())) {
+      warnings.add(ReplacedSecrets.note(present));
+      return version(kind, spec.toBuilder().setData(present.getSpec().getData()).build());
+    }
     var kept =
         earlier.stream()
             .flatMap(each -> ResourceSteps.files(each, kind).stream())

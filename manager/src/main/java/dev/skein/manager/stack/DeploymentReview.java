@@ -33,8 +33,8 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 
-/// Reviews a whole deployment. Beyond the losses of any change, a deployment undoes what its file
-/// lacks: edits and maintenance. Pure.
+/// Reviews a whole deployment. Beyond the losses of any change, a deployment undoes the edits that
+/// its file lacks, and the maintenance mode that an earlier file had. Pure.
 final class DeploymentReview {
   private static final int PATHS_NAMED = 5;
 
@@ -72,7 +72,7 @@ final class DeploymentReview {
       var was = running.getSpec();
       var next = after.state().serviceByName(was.getName());
       if (next != null && !next.getSpec().equals(was)) {
-        losses.addAll(endedMaintenance(was, next.getSpec()));
+        losses.addAll(endedMaintenance(was, after.state()));
         if (stored != null && !isRollback) {
           var changes = RevisionDiff.between(after.state(), was, next.getSpec());
           losses.addAll(undoneEdits(before, stored, was.getName(), changes));
@@ -131,9 +131,11 @@ final class DeploymentReview {
     return answer.addAllLosses(losses).addAllWarnings(Losses.texts(losses));
   }
 
-  private static List<Loss> endedMaintenance(ServiceSpec was, ServiceSpec is) {
+  private static List<Loss> endedMaintenance(ServiceSpec was, ClusterState after) {
     var reopened = inMaintenance(was);
-    reopened.removeAll(inMaintenance(is));
+    after.services().values().stream()
+        .filter(service -> !service.getPendingDelete())
+        .forEach(service -> reopened.removeAll(inMaintenance(service.getSpec())));
     return reopened.stream()
         .map(address ->
             Losses.of(

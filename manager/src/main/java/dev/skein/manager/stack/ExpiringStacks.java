@@ -7,6 +7,7 @@ import dev.skein.manager.image.admission.ImageAdmission;
 import dev.skein.manager.image.state.ImageReferences;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.Wakeup;
+import dev.skein.manager.route.state.RemovedRoutes;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.access.Principals;
@@ -123,6 +124,7 @@ public final class ExpiringStacks {
     var trial = new TrialState(state, now);
     try {
       var _ = ResourceSteps.removeAll(trial, name);
+      trial.apply(RemovedRoutes.of(state, trial.state(), stack.getId()).changes());
     } catch (Rejection tooLarge) {
       // Nobody could remove such a service. The other objects go, and the stack stays listed.
       return trial.changes();

@@ -57,7 +57,7 @@ final class HeldRoutes {
       if (was != null
           && (((now != null || last != null || mayOpen) && mustHold(was, now, last))
               || !Objects.equals(now, closed.serving(address)))) {
-        held.add(moved(was.route(), address, now));
+        held.add(RouteTable.moved(was.route(), address, now));
         closed.hold(held.getLast());
       }
     }
@@ -75,15 +75,5 @@ final class HeldRoutes {
     return (goal == null || goal.route().hasRedirect())
         ? !lost.isEmpty()
         : !Collections.disjoint(lost, RouteGuards.lost(goal.route(), interim));
-  }
-
-  /// All routes of a host have the same TLS.
-  private static Route moved(Route route, String address, RouteTable.@Nullable Entry now) {
-    var host = RouteTable.host(address);
-    var moved = route.toBuilder().setHost(host).setPath(address.substring(host.length()));
-    if (now != null && now.route().getHost().equals(host)) {
-      moved.setTls(now.route().getTls()).setCertificateSecret(now.route().getCertificateSecret());
-    }
-    return moved.build();
   }
 }

@@ -10,6 +10,7 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.SharedVolumeAffinity;
 import dev.skein.manager.review.ChangeReview;
+import dev.skein.manager.route.state.RemovedRoutes;
 import dev.skein.manager.route.traefik.TraefikHints;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
@@ -328,15 +329,21 @@ public final class StackAdmission {
     if (trial.changes().isEmpty() && warnings.isEmpty()) {
       throw Rejection.notFound("stack %s not found", name);
     }
+    // The removal may need several change sets, so the paths are closed in the first.
+    var held = RemovedRoutes.of(state, trial.state(), stack == null ? "" : stack.getId());
+    var changes = new ArrayList<>(held.changes());
+    changes.addAll(trial.changes());
+    trial.apply(held.changes());
     var answer =
         DeployStackResponse.newBuilder()
+            .addAllWarnings(held.notes())
             .addAllChanges(DeploymentDryRun.removals(state, trial.state(), name))
             .addAllWarnings(warnings);
     DeploymentReview.tell(answer, ChangeReview.of(state, trial.state()));
     if (volumes) {
       answer.setExpiresAt(Times.timestamp(now));
     }
-    return new Decision(answer.build(), trial.changes());
+    return new Decision(answer.build(), changes);
   }
 
   private Stack storedOrNew(ClusterState state, String name) throws Rejection {

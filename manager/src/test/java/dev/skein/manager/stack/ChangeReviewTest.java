@@ -74,7 +74,7 @@ class ChangeReviewTest extends ReviewedStack {
   }
 
   @Test
-  void aDeploymentNamesTheEditsAndTheRotationThatItUndoes() throws Rejection {
+  void aDeploymentNamesTheEditsThatItUndoesAndKeepsARotation() throws Rejection {
     routes("web", "a.test:80");
     mount("web", "data");
     deployed();
@@ -90,7 +90,6 @@ class ChangeReviewTest extends ReviewedStack {
 
     assertThat(lossesOfDeployment())
         .containsExactly(
-            "secret users gets back a value that was replaced",
             "service web: this undoes edits that the file lacks: Routes[a.test].Compress");
   }
 

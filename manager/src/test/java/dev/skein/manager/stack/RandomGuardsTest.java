@@ -64,9 +64,11 @@ class RandomGuardsTest extends ReviewedStack {
   static LongStream seeds() {
     var first = Long.getLong("skein.property.seed", 1);
     // With the first two, a held route hides another one's guard, and a wildcard takes a host's
-    // paths. With the others, a step must deploy the kept protections as they were reviewed.
+    // paths. With the next two, a step must deploy the kept protections as they were reviewed. With
+    // 34 and 76, a service is removed or rolled back during a deployment, and with 41, a rollback
+    // brings back the route of a removed service.
     return LongStream.concat(
-        LongStream.of(287, 2135, 32, 45),
+        LongStream.of(287, 2135, 32, 45, 34, 76, 41),
         LongStream.range(first, first + Long.getLong("skein.property.tries", 15)));
   }
 
@@ -278,6 +280,10 @@ class RandomGuardsTest extends ReviewedStack {
         .flatMap(it -> it.getHeldRoutesList().stream());
   }
 
+  private static Stream<Route> removed(ClusterState state) {
+    return state.clusterOrEmpty().getHeldRoutesList().stream();
+  }
+
   private static Stream<Route> ofServices(ClusterState state) {
     return state.services().values().stream()
         .filter(service -> !service.getPendingDelete())
@@ -289,7 +295,7 @@ class RandomGuardsTest extends ReviewedStack {
   }
 
   private static Route serving(ClusterState state, String host, String path) {
-    var all = Stream.concat(ofServices(state), held(state)).toList();
+    var all = Stream.of(ofServices(state), held(state), removed(state)).flatMap(it -> it).toList();
     var site = all.stream().anyMatch(it -> it.getHost().equals(host)) ? host : "*.x.test";
     return all.stream()
         .filter(it -> it.getHost().equals(site) && (path + "/").startsWith(it.getPath() + "/"))

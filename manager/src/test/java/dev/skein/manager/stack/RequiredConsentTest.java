@@ -237,8 +237,7 @@ class RequiredConsentTest extends ReviewedStack {
 
     var losses = review(new Mutation.RemoveService(removal)).losses();
 
-    assertThat(losses).isNotEmpty();
-    assertThat(refused(losses)).isNull();
+    assertThat(losses).as("the path stays closed").isEmpty();
     assertThat(refused(admission().remove(world.state(), "shop", true).answer().getLossesList()))
         .isNull();
   }

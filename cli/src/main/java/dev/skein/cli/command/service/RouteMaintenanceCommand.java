@@ -4,7 +4,6 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonObject;
 import dev.skein.api.json.ProtoJson;
 import dev.skein.cli.client.EngineClient;
-import dev.skein.cli.compose.convert.ConvertedStack;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
@@ -26,8 +25,7 @@ public final class RouteMaintenanceCommand {
     return Leaf.of(
             "[OPTIONS] HOST[/PATH]",
             "Serve a maintenance page with status 503 on a route. The replicas keep"
-                + " running, and other route options are unchanged. The next stack deployment"
-                + " resets the route to match the Compose file.")
+                + " running, and other route options are unchanged. Stack deployments keep it.")
         .flags(
             Flag.bool("off", "Disable maintenance mode"),
             Flag.string("page", "secret", "Secret that contains the HTML page"),
@@ -54,7 +52,7 @@ public final class RouteMaintenanceCommand {
             .filter(each -> !each.isEmpty())
             .findFirst()
             .orElseThrow(() -> noRoute(address));
-    var sent =
+    var _ =
         client.change(() -> {
           var service = ServiceCommands.require(client, id);
           var spec = service.getAsJsonObject("Spec");
@@ -62,11 +60,6 @@ public final class RouteMaintenanceCommand {
           ServiceUpdateCommand.post(context, client, service, spec, false);
           return spec;
         });
-    if (!arguments.is("off")
-        && sent.get("Labels") instanceof JsonObject labels
-        && labels.has(ConvertedStack.STACK_LABEL)) {
-      context.warn("the stack's next deployment ends the maintenance, unless its file has it too");
-    }
     var host = address.split("/", 2)[0];
     var open =
         all.stream()

@@ -40,7 +40,7 @@ public record ConfigEndpoints(ControlClient control, Kind<Config> kind) {
             .answers(Config.class, objects::inspect),
         operation("POST" + path + "/{id}/update?version", kind + ".update", DEPLOY)
             .takes(ConfigSpec.class)
-            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS)
+            .forDocker(Quirk.IGNORES_UNKNOWN_FIELDS, Quirk.DEPLOYS_SECRETS)
             .answers(ReplyFormat.view(UpdateWarnings.class), this::update),
         operation("DELETE" + path + "/{id}", kind + ".remove", DEPLOY)
             .answersEmpty(204, objects::remove));
@@ -54,6 +54,7 @@ public record ConfigEndpoints(ControlClient control, Kind<Config> kind) {
     var asked =
         UpdateObjectRequest.newBuilder()
             .setRef(request.parameter("id"))
+            .setFromFile(request.has(Quirk.DEPLOYS_SECRETS))
             .setObject(kind.wrap(config.build()));
     var updated = control.call().updateObject(asked.build());
     return WarningsReply.of(updated.getWarningsList()).at(updated.getVersion().getIndex());

@@ -32,6 +32,7 @@ import dev.skein.manager.singleton.lease.LeaseGrants;
 import dev.skein.manager.singleton.lease.LostWriterPlanner;
 import dev.skein.manager.singleton.lease.SingletonLeasePlanner;
 import dev.skein.manager.stack.CopiedServices;
+import dev.skein.manager.stack.RemovedRoutePlanner;
 import dev.skein.manager.stack.StackPlanner;
 import dev.skein.manager.stack.StopStartPlanner;
 import dev.skein.manager.tunnel.plan.TunnelPlanner;
@@ -154,6 +155,6 @@ public final class Planners {
 
   /// Advances deployments, judging by everything that this round has decided.
   private static List<Planner> deployStacks(IdSource ids) {
-    return List.of(new StackPlanner(ids));
+    return List.of(new RemovedRoutePlanner(), new StackPlanner(ids));
   }
 }

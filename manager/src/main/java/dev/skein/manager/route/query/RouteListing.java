@@ -68,10 +68,25 @@ public final class RouteListing {
             .map(id -> Objects.requireNonNull(state.service(id)))
             .filter(scope::sees)
             .flatMap(this::of);
-    return Stream.concat(scope.seesAll() ? ofApi() : Stream.empty(), ofServices)
+    return Stream.concat(
+            scope.seesAll() ? Stream.concat(ofApi(), held()) : Stream.empty(), ofServices)
         .gather(Gatherers.windowFixed(PAGE_ROUTES))
         .map(page -> RouteList.newBuilder().addAllRoutes(page).build())
         .toList();
+  }
+
+  private Stream<RouteSummary> held() {
+    var nobody = ExplainServiceResponse.newBuilder().setServiceName("(closed)").build();
+    return ClusterRoutes.held(state).stream()
+        .map(route ->
+            summary(nobody, route)
+                .setMaintenance(true)
+                .clearCertificate()
+                .clearProblem()
+                .setUnanswered(
+                    "It has lost its service, and stays closed until a service gets a route with"
+                        + " this address.")
+                .build());
   }
 
   /// The managers are the replicas of the API's route.

@@ -12,12 +12,15 @@ import dev.skein.proto.v1.RoutingConfig;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import dev.skein.state.UniqueClaims;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// The routes of a cluster, and the nodes that serve them. A service being removed has no routes.
@@ -55,6 +58,28 @@ public final class ClusterRoutes {
   /// Whether a service has a route with this route's address.
   public static boolean isTaken(ClusterState state, Route route) {
     return find(state, route.getHost(), route.getPath()) != null;
+  }
+
+  /// The routes that deployments and removals hold closed, and whose addresses no service has.
+  public static List<Route> held(ClusterState state) {
+    var held = new LinkedHashMap<String, Route>();
+    Stream.concat(
+            state.clusterOrEmpty().getHeldRoutesList().stream(),
+            state.objects(Kinds.STACK).values().stream()
+                .flatMap(stack -> stack.getHeldRoutesList().stream()))
+        .filter(route -> !isTaken(state, route))
+        .forEach(route -> held.put(Routes.address(route), withTlsOfHost(state, route)));
+    return List.copyOf(held.values());
+  }
+
+  /// A service may have got a route on the host since the route was held.
+  private static Route withTlsOfHost(ClusterState state, Route held) {
+    return state.claims().valuesWithPrefix(UniqueClaims.route(held.getHost(), "")).stream()
+        .flatMap(id -> RouteReferences.of(state.service(id)).stream())
+        .filter(route -> route.getHost().equals(held.getHost()))
+        .findFirst()
+        .map(it -> RouteTable.moved(held, Routes.address(held), new RouteTable.Entry("", it)))
+        .orElse(held);
   }
 
   public static List<Entry> all(ClusterState state) {

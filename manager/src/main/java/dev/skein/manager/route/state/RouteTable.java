@@ -14,19 +14,25 @@ import org.jspecify.annotations.Nullable;
 
 /// Finds the route that gets a request, as the proxies do. Owned by one thread.
 public final class RouteTable {
-  /// A route with the name of its service; "" if a deployment holds its paths closed.
+  /// A route with the name of its service; "" if its paths are held closed.
   public record Entry(String service, Route route) {}
 
   private final NavigableMap<String, NavigableMap<String, Entry>> byHost = new TreeMap<>();
 
-  /// Returns the routes of all services, and those that deployments hold.
+  /// Returns the routes of all services, and those that are held closed.
   public static RouteTable of(ClusterState state) {
     return withoutHeld(state, "");
   }
 
   /// Works like [#of], without the routes that this stack holds.
   public static RouteTable withoutHeld(ClusterState state, String stackId) {
+    return withoutHeld(state, stackId, state.clusterOrEmpty().getHeldRoutesList());
+  }
+
+  /// @param removed the held routes of removed services
+  static RouteTable withoutHeld(ClusterState state, String stackId, List<Route> removed) {
     var table = new RouteTable();
+    removed.forEach(table::hold);
     for (var stack : state.objects(Kinds.STACK).values()) {
       if (!stack.getId().equals(stackId)) {
         stack.getHeldRoutesList().forEach(table::hold);
@@ -48,7 +54,7 @@ public final class RouteTable {
     spec.getRoutesList().forEach(route -> put(spec.getName(), route));
   }
 
-  /// Adds a route that a deployment holds.
+  /// Adds a route that is held closed.
   public void hold(Route route) {
     put("", route);
   }
@@ -92,6 +98,18 @@ public final class RouteTable {
       });
     }
     return addresses;
+  }
+
+  /// Returns the route to hold at an address. All routes of a host have the same TLS.
+  ///
+  /// @param now what would serve the address instead
+  public static Route moved(Route route, String address, @Nullable Entry now) {
+    var host = host(address);
+    var moved = route.toBuilder().setHost(host).setPath(address.substring(host.length()));
+    if (now != null && now.route().getHost().equals(host)) {
+      moved.setTls(now.route().getTls()).setCertificateSecret(now.route().getCertificateSecret());
+    }
+    return moved.build();
   }
 
   public static String host(String address) {

@@ -52,7 +52,9 @@ public final class FileRouteLabels {
   }
 
   private static boolean lacks(Route file, Route next) {
-    return !RouteGuards.lost(next, file).isEmpty() || !KeptRoutes.replaced(next, file).isEmpty();
+    return !RouteGuards.lost(next, file).isEmpty()
+        || !KeptRoutes.replaced(next, file).isEmpty()
+        || (next.hasMaintenance() && !file.hasMaintenance());
   }
 
   /// Saves each text of `file` whose route lacks a protection that it has in `spec`.

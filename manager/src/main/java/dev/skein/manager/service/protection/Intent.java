@@ -86,6 +86,17 @@ final class Intent {
             : (!earlier.isEmpty() && earlier.getLast().equals(wanted)));
   }
 
+  /// Whether the maintenance mode of a service's route was set outside the files, and stays. A
+  /// route that the service's latest file lacks was closed by a rollback, and not by a user.
+  boolean keepsMaintenance(String service, String address) {
+    var latest = specs.stream().filter(spec -> spec.getName().equals(service)).limit(1).toList();
+    var own = table(latest).serving(address);
+    return (latest.isEmpty() || (own != null && Routes.address(own.route()).equals(address)))
+        && !named.contains(LossType.LOSS_TYPE_MAINTENANCE)
+        && serving(address)
+            .noneMatch(route -> route.hasMaintenance() && Routes.address(route).equals(address));
+  }
+
   /// Whether a replaced file has a route with exactly this address.
   boolean replacesRoute(String address) {
     return serving(address).map(Routes::address).anyMatch(address::equals);

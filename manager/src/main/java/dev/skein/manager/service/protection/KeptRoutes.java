@@ -105,7 +105,16 @@ final class KeptRoutes {
           : null;
     }
     var stored = state.byName(Kinds.STACK, stack);
-    return stored != null && stored.getHeldRoutesList().contains(entry.route()) ? entry : null;
+    return (stored != null && stored.getHeldRoutesList().contains(entry.route()))
+            || (intent.isRollback() && isOfRemovedService(entry.route()))
+        ? entry
+        : null;
+  }
+
+  /// A rollback asks for no consent, so it takes over the protections that a removal has held.
+  private boolean isOfRemovedService(Route held) {
+    return state.clusterOrEmpty().getHeldRoutesList().contains(held)
+        && Routes.secrets(held).stream().allMatch(it -> state.byName(Kinds.SECRET, it) != null);
   }
 
   /// Returns the protections of `was` that `is` lacks, and that the change is not meant to remove.
@@ -146,10 +155,23 @@ final class KeptRoutes {
       }
       merged = guarded(merged, siblings.getFirst(), types);
     }
+    if (was != null && keepsMaintenance(was, route)) {
+      merged = merged.toBuilder().setMaintenance(was.route().getMaintenance()).build();
+      keptTypes.add(LossType.LOSS_TYPE_MAINTENANCE);
+    }
     if (!merged.equals(route)) {
       keptTypes.addAll(RouteGuards.lost(merged, route));
       put(service, merged, describe(keptTypes, address), keptTypes);
     }
+  }
+
+  /// The proxy can serve no maintenance page on a route whose TLS it passes through.
+  private boolean keepsMaintenance(RouteTable.Entry was, Route route) {
+    return was.route().hasMaintenance()
+        && hasAddress(was, Routes.address(route))
+        && !route.hasMaintenance()
+        && route.getTls() != ROUTE_TLS_PASSTHROUGH
+        && intent.keepsMaintenance(was.service(), Routes.address(route));
   }
 
   /// Returns the protections that both routes have, but with another password file or login.
@@ -301,6 +323,7 @@ final class KeptRoutes {
                   case LOSS_TYPE_PASSWORD -> "password";
                   case LOSS_TYPE_LOGIN -> "login";
                   case LOSS_TYPE_TLS -> "TLS";
+                  case LOSS_TYPE_MAINTENANCE -> "maintenance mode";
                   default -> "address list";
                 })
             .toList();
@@ -314,6 +337,7 @@ final class KeptRoutes {
           case LOSS_TYPE_PASSWORD -> "no-basic-auth";
           case LOSS_TYPE_LOGIN -> "no-forward-auth";
           case LOSS_TYPE_TLS -> "allow-http";
+          case LOSS_TYPE_MAINTENANCE -> "no-maintenance";
           default -> "no-allow";
         };
     return route.getFromLabel()

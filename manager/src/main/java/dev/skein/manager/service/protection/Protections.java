@@ -32,6 +32,7 @@ public final class Protections {
           LossType.LOSS_TYPE_LOGIN,
           LossType.LOSS_TYPE_ADDRESS_LIST,
           LossType.LOSS_TYPE_TLS,
+          LossType.LOSS_TYPE_MAINTENANCE,
           LossType.LOSS_TYPE_PUBLIC_PORT,
           LossType.LOSS_TYPE_BYPASS,
           LossType.LOSS_TYPE_BACKUP,

@@ -72,7 +72,7 @@ final class MeshTable {
   /// The most lost endpoints of a service. Every message about the service repeats them.
   static final int LOST_ENDPOINTS_MAX = 256;
 
-  /// Stands for the service of the routes that deployments hold. No service can have this id.
+  /// Stands for the service of the routes that are held closed. No service can have this id.
   private static final String HELD = "(deployment)";
 
   /// In the history, the id of all of a service but its endpoints.
@@ -106,7 +106,9 @@ final class MeshTable {
       if (change.is(Kinds.CLUSTER) || change.is(Kinds.NODE)) {
         dirty.add(Routes.API_SERVICE);
       }
-      if (change.is(Kinds.STACK) || (change.is(Kinds.SERVICE) && services.containsKey(HELD))) {
+      if (change.is(Kinds.STACK)
+          || change.is(Kinds.CLUSTER)
+          || (change.is(Kinds.SERVICE) && services.containsKey(HELD))) {
         dirty.add(HELD);
       }
       var task = change.of(Kinds.TASK);
@@ -206,13 +208,9 @@ final class MeshTable {
     return byTask;
   }
 
-  /// The routes that deployments hold closed, unless a service has taken their addresses.
   private static @Nullable MeshService held(ClusterState state) {
     var mesh = MeshService.newBuilder().setServiceId(HELD).setServiceName(HELD);
-    state.objects(Kinds.STACK).values().stream()
-        .flatMap(stack -> stack.getHeldRoutesList().stream())
-        .filter(route -> !ClusterRoutes.isTaken(state, route))
-        .forEach(route -> mesh.addRoutes(Routes.closed(route)));
+    ClusterRoutes.held(state).forEach(route -> mesh.addRoutes(Routes.closed(route)));
     return mesh.getRoutesCount() == 0 ? null : mesh.build();
   }
 

@@ -167,13 +167,18 @@ public final class Stacks {
         .noneMatch(each -> each.getSpec().getName().equals(name))) {
       return List.of();
     }
+    return interruption(stack, name, removed.getStopped() ? "stopped" : "removed");
+  }
+
+  /// Returns the change that fails a running deployment, because a user has changed a service.
+  ///
+  /// @param action for example `removed`
+  public static List<Change> interruption(Stack stack, String service, String action) {
     var ended = stack.toBuilder();
     ended
         .getRevisionsBuilder(stack.getRevisionsCount() - 1)
         .setState(DeploymentState.DEPLOYMENT_STATE_FAILED)
-        .setMessage(
-            "service %s was %s during the deployment"
-                .formatted(name, removed.getStopped() ? "stopped" : "removed"));
+        .setMessage("service %s was %s during the deployment".formatted(service, action));
     return List.of(ChangeSets.update(Kinds.STACK, ended.build()));
   }
 

@@ -5,9 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.manager.plan.World;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.replica.Singletons;
+import dev.skein.model.route.RouteText;
+import dev.skein.model.route.Routes;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.Workload;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.Commit;
+import dev.skein.state.Kinds;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -41,5 +46,21 @@ class MeshTableTest {
     world.pass(StandbySettings.LEASE);
 
     assertThat(endpoints()).isEmpty();
+  }
+
+  @Test
+  void aRemovedServicesHeldRouteReachesTheProxiesClosed() {
+    var route = RouteText.parse("a.test/admin:80,basic-auth=users");
+    var cluster = world.state().clusterOrEmpty().toBuilder().addHeldRoutes(route).build();
+    var table = new MeshTable(world.state());
+    var set = ChangeSets.of(world.now(), List.of(ChangeSets.update(Kinds.CLUSTER, cluster)));
+    var before = world.state();
+    var applied = before.apply(before.index() + 1, List.of(set));
+    table.committed(new Commit(before.index() + 1, before, applied.state(), applied.changes()));
+
+    assertThat(table.complete())
+        .flatMap(update -> update.getServicesList())
+        .flatMap(service -> service.getRoutesList())
+        .containsExactly(Routes.closed(route));
   }
 }

@@ -44,6 +44,53 @@ class LossConsentTest {
                     : Answer.json(200, "{}"));
   }
 
+  @Test
+  void closingExceptionsNeedsConsentForAPortAndFailsIfOneRemains() throws IOException {
+    var refusal =
+        """
+        {"message": "refused", "review": {"Losses": [
+          {"ID": "l1", "Type": "access", "Text": "port 80 closes", "NeedsConsent": true}]}}
+        """;
+    var done = "{\"Settled\": 2, \"Remaining\": 1, \"Warnings\": [\"web is on the host network\"]}";
+    try (var skein =
+        new CommandLineFixture()
+            .on(
+                "POST /skein/v1/exceptions/settle",
+                () ->
+                    attempts.incrementAndGet() <= 2
+                        ? Answer.json(409, refusal)
+                        : Answer.json(200, done))) {
+      assertThat(skein.run(words("swarm exceptions web")).err()).contains("confirm nor close");
+      assertThat(skein.run(words("swarm exceptions close")).code()).isEqualTo(1);
+      assertThat(attempts).hasValue(1);
+
+      var result = skein.run(words("swarm exceptions close --accept-losses access"));
+
+      assertThat(result.out()).contains("Closed 2 exceptions");
+      assertThat(result.err()).contains("web is on the host network", "could not be closed");
+      assertThat(result.code()).isEqualTo(1);
+    }
+  }
+
+  @Test
+  void addingAnExceptionAlsoConfirmsIt() throws IOException {
+    try (var skein =
+        new CommandLineFixture()
+            .on("GET /services/web", SERVICE)
+            .on("POST /services/", "{}")
+            .on(
+                "POST /skein/v1/exceptions/settle",
+                () -> {
+                  attempts.incrementAndGet();
+                  return Answer.json(403, "{\"message\": \"only an admin may\"}");
+                })) {
+      var result = skein.run(words("service update -d --task-firewall-allow-add metadata web"));
+
+      assertThat(attempts).hasValue(1);
+      assertThat(result.code()).as("a deployer's update stands: %s", result.err()).isZero();
+    }
+  }
+
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',

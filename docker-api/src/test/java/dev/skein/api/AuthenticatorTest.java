@@ -13,6 +13,7 @@ import dev.skein.manager.access.admission.TokenAdmission;
 import dev.skein.manager.access.token.TokenService;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.MutationExecutor;
+import dev.skein.manager.backup.query.RestoredTokens;
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.model.access.Principals;
 import dev.skein.model.access.TokenCredential;
@@ -187,6 +188,18 @@ final class AuthenticatorTest {
   private Instant lastUse(TokenCredential token) {
     var stored = requireNonNull(store.state().objects(Kinds.TOKEN).get(token.id()));
     return Times.instant(stored.getLastUsedAt());
+  }
+
+  @Test
+  void aRestoredTokenIsRefusedWithTheCommandThatConfirmsIt() throws Exception {
+    var token = token();
+    RestoredTokens.changes(store.state(), false).forEach(this::commit);
+
+    assertThat(refusal(token.text(), ADDRESS))
+        .hasMessageContaining("skein token confirm " + token.id());
+
+    new TokenAdmission.Confirm(token.id()).decide(store.state()).changes().forEach(this::commit);
+    assertThat(login(token).getUser()).isEqualTo("alice");
   }
 
   @Test

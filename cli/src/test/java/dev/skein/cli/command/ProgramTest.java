@@ -201,6 +201,19 @@ class ProgramTest {
   }
 
   @Test
+  void infoTellsPendingEncryptionFromAnOptOut() {
+    var info =
+        """
+        {"Swarm": {"LocalNodeState": "active", "NodeID": "n1", "ControlAvailable": true,
+          "Cluster": {"TunnelPhase": "off", "Spec": {"Tunnel": {"Enabled": %s}}}}}
+        """;
+    skein.on("GET /info", info.formatted(true));
+    assertThat(skein.run("info").out()).containsPattern("Encryption: +pending");
+    skein.on("GET /info", info.formatted(false));
+    assertThat(skein.run("info").out()).containsPattern("Encryption: +off");
+  }
+
+  @Test
   void initPrintsTheCommandThatWorkersJoinWith() {
     skein
         .on("POST /swarm/init", "\"n1\"")

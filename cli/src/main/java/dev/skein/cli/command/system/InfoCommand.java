@@ -76,9 +76,10 @@ public final class InfoCommand {
           sheet.inner("Root Rotation", "in progress");
         }
         String phase = Json.text(info, "Swarm.Cluster.TunnelPhase");
-        boolean pending = Json.flag(info, "Swarm.Cluster.Spec.Tunnel.Enabled");
-        String off = pending ? "pending (no other machine can join)" : "off";
-        sheet.inner("Encryption", phase.isEmpty() ? off : phase);
+        boolean isOff = phase.isEmpty() || phase.equals("off");
+        boolean isWanted = Json.flag(info, "Swarm.Cluster.Spec.Tunnel.Enabled");
+        String off = isWanted ? "pending (no other machine can join)" : "off";
+        sheet.inner("Encryption", isOff ? off : phase);
         Json.texts(info, "Swarm.Cluster.TunnelWaits")
             .forEach(each -> sheet.inner(" Waiting", each));
         boolean isFirewallOn = Json.flag(info, "Swarm.Cluster.Spec.TaskFirewall.Enabled");

@@ -99,13 +99,13 @@ public final class TunnelRules {
     }
     if (ClusterTunnel.phase(state) != TunnelPhase.TUNNEL_PHASE_ON) {
       throw Rejection.notYet(
-          "no other machine can join until the swarm encrypts the traffic between its nodes:%s\n"
-              + "Fix that, and join again once \"skein info\" on a manager shows \"Encryption:"
-              + " on\". To allow plain text instead, run %s there",
+          "no other machine can join until the swarm encrypts the traffic between its nodes. Join"
+              + " again once \"skein info\" on a manager shows \"Encryption: on\", or allow plain"
+              + " text there with %s. Encryption waits for:%s",
+          Tunnels.OPT_OUT,
           TunnelProgress.waits(state).stream()
               .map(wait -> "\n  " + wait)
-              .collect(Collectors.joining()),
-          Tunnels.OPT_OUT);
+              .collect(Collectors.joining()));
     }
     var refusal =
         ClusterTunnel.refusal(

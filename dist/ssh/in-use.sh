@@ -156,6 +156,9 @@ services:
 COMPOSE
 works skein stack import --force --with-secrets --from $old --create-cluster prod blog tally
 says 'Leave the swarm' 'The cluster now runs blog, tally'
+says 'keeps port 8071/tcp closed' 'ufw allow 8071/tcp'
+! page 5:8071 || fail 'a published port bypasses ufw'
+on 5 'ufw allow 8071/tcp; ufw allow 8080/tcp' >/dev/null
 await shows 5:8071 7
 ! grep s3cret said blog-imported/compose.yaml || fail 'it has shown a secret'
 on 5 '! grep -rs s3cret /var/lib/skein-import/blog/plan' || fail 'the plan was left behind'
@@ -173,7 +176,7 @@ step 'in place: the Compose project, under writes, with a port that the node has
 on 5 'echo "reserved-port: [5433, 8090/tcp]" >>/etc/skein/daemon.yaml; systemctl restart skein'
 await sh -c 'skein node inspect n5 | grep -q 5433'
 works skein stack import --force --with-secrets --from $old shop
-says 'will no longer reserve 5433/tcp' 'Skein opens the firewall of'
+says 'will no longer reserve 5433/tcp' 'ufw allow from CLIENT_IP to any port 5433 proto tcp'
 on 5 'grep -qxF "reserved-port: [5433/udp, 8090/tcp]" /etc/skein/daemon.yaml' || fail 'other reservations have changed'
 last=$(on 5 'tail -n 1 /srv/shop/log/acknowledged')
 found=$(skein exec shop_db psql -Atc "select count(*) from orders where id <= $last")
@@ -193,9 +196,17 @@ sed -i "s/postgres:17/$image/" own/compose.yaml
 works env NOTE=new skein stack deploy --strict -c own/compose.yaml shop
 skein exec shop_writer grep -qx "$last" /log/acknowledged || fail 'the own file has lost the relative bind'
 
-step "ufw's explicit refusal holds"
+step "ufw's input rules and explicit forward rules hold, and Docker's policy closes nothing"
 database() { perl -MIO::Socket::INET -e 'exit !IO::Socket::INET->new(PeerAddr => "10.213.0.5:5433", Timeout => 2)'; }
 closed() { ! database; }
+closed || fail 'the database bypasses ufw'
+works skein route public
+says 'keeps port 5433/tcp closed'
+on 5 'ufw route allow 5433' >/dev/null
+await database
+on 5 'ufw deny 5433' >/dev/null
+await closed
+on 5 'ufw route delete allow 5433; ufw delete deny 5433; ufw allow 5433' >/dev/null
 await database
 on 5 'ufw route deny 5433' >/dev/null
 await closed
@@ -215,7 +226,7 @@ await database
 
 step "a port that needs the proxy is called closed, and the advice opens it"
 works skein service create --name proxied --publish published=8082,target=80,app=http --stop-signal SIGKILL "$image" httpd -f -h /etc
-says 'keeps port 8082:80/tcp closed' 'ufw allow 8082'
+says 'keeps port 8082/tcp closed' 'ufw allow 8082'
 ! page 5:8082/passwd || fail 'the port is open'
 on 5 'ufw allow 8082' >/dev/null
 await page 5:8082/passwd

@@ -27,14 +27,15 @@ import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.Diagnosis.Severity;
+import dev.skein.proto.v1.FirewallBypass;
 import dev.skein.proto.v1.Guest.Stage;
 import dev.skein.proto.v1.GuestCard;
+import dev.skein.proto.v1.HostFirewall;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.NetworkPeer;
 import dev.skein.proto.v1.NetworkUpdate;
 import dev.skein.proto.v1.NodeDescription;
-import dev.skein.proto.v1.NodeFirewall;
 import dev.skein.proto.v1.NodeInterface;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.SandboxRecord;
@@ -106,7 +107,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private Consumer<NetworkTable> listener = _ -> {};
   private final NetworkErrors errors = new NetworkErrors();
   private volatile List<NodeInterface> interfaces = List.of();
-  private Optional<NodeFirewall> firewall = Optional.empty();
+  private volatile NodeDescription firewall = NodeDescription.getDefaultInstance();
   private volatile Runnable onChange = () -> {};
   private volatile boolean closed;
 
@@ -191,9 +192,14 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     keeper.start();
   }
 
-  /// See [PortGuard#forbidBypass].
-  public void forbidFirewallBypass() {
-    fabric.guard().forbidBypass();
+  /// See [PortGuard#setBypass].
+  public void setFirewallBypass(FirewallBypass setting) {
+    fabric.guard().setBypass(setting);
+  }
+
+  /// What the host's firewall does to published ports. Does not block.
+  public HostFirewall hostFirewall() {
+    return firewall.getHostFirewall();
   }
 
   /// Makes the refusals of the host's firewall hold for the mesh's ports. Blocks.
@@ -211,7 +217,9 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private void followFirewall() {
     readFirewall();
     var before = firewall;
-    firewall = fabric.guard().report();
+    var now = NodeDescription.newBuilder();
+    fabric.guard().describe(now);
+    firewall = now.build();
     if (!firewall.equals(before)) {
       onChange.run();
     }
@@ -219,7 +227,9 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
 
   @Override
   public void setFirewallPolicy(String taskId, TaskFirewallPolicy policy) {
-    if (taskFirewall.setPolicy(taskId, policy)) {
+    var host = policy.hasHostFirewall() ? policy.getHostFirewall() : null;
+    var changed = fabric.guard().setPolicy(taskId, host);
+    if (taskFirewall.setPolicy(taskId, policy) || changed) {
       work.release();
     }
   }
@@ -227,6 +237,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   @Override
   public void forgetFirewallPolicy(String taskId) {
     taskFirewall.forgetPolicy(taskId);
+    var _ = fabric.guard().setPolicy(taskId, null);
   }
 
   @Override
@@ -287,7 +298,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   public void describe(NodeDescription.Builder description) {
     description.addAllCapabilities(support.capabilities()).setWireguardKey(fabric.publicKey());
     description.addAllInterfaces(interfaces);
-    fabric.guard().report().ifPresent(description::setFirewall);
+    fabric.guard().describe(description);
     SctpSupport.describe(description);
     if (!node.dataAddress().equals(node.address())) {
       description.setDataPathAddr(node.dataAddress().getHostAddress());
@@ -343,14 +354,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     if (stale != null) {
       findings.add(refusals.setDetail("cannot update the task firewall: " + stale).build());
     }
-    var warnings = new ArrayList<String>();
-    for (var rule : fabric.guard().doubts(DOUBTS_MAX)) {
-      warnings.add(
-          "Skein does not understand "
-              + rule
-              + ", so a later refusal may not hold for a published port."
-              + " Put the refusal first, or name addresses, links and ports only.");
-    }
+    var warnings = new ArrayList<>(fabric.guard().doubts(DOUBTS_MAX));
     for (var refusal : fabric.guard().refusalsOfPeers(tunnelPort.getAsInt() != 0, DOUBTS_MAX)) {
       warnings.add(
           refusal

@@ -6,126 +6,30 @@ import static dev.skein.overlay.Hosts.get;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.skein.host.file.FileTree;
-import dev.skein.host.net.Namespace;
 import dev.skein.overlay.AttachRequest.Mode;
-import dev.skein.overlay.Hosts.Host;
-import dev.skein.overlay.wiring.OpenPort;
 import dev.skein.proto.v1.Diagnosis.Finding;
+import dev.skein.proto.v1.FirewallBypass;
 import dev.skein.proto.v1.NodeFirewall.PortSpan;
 import dev.skein.proto.v1.PortConfig;
-import dev.skein.proto.v1.Protocol;
-import dev.skein.proto.v1.PublishMode;
 import java.io.IOException;
-import java.net.InetSocketAddress;
-import java.nio.channels.ServerSocketChannel;
-import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/// Tasks beside the firewalls of other programs. The hosts' clock stands still, so each repair
-/// follows the kernel's notice.
+/// Tasks beside the forward and output rules of other programs.
 @Tag("root")
-@SuppressWarnings("NullAway.Init")
-final class FirewallAsRootTest {
-  private static final Path UFW = Path.of("/var/cache/skein-tests/ufw");
-
-  /// Runs the unpacked ufw with its own files in place of the machine's.
-  private static final String WITH_UFW =
-      """
-      ufw=$0 own=$1
-      shift
-      if [ ! -d "$own" ]; then
-        mkdir -p "$own/lib"
-        cp -a "$ufw/etc" "$own"
-        cp "$ufw"/usr/share/ufw/iptables/*.rules "$ufw/usr/share/ufw/ufw.conf" "$own/etc/ufw"
-        sed -i 's/^IPT_SYSCTL=.*/IPT_SYSCTL=/; s/^IPV6=.*/IPV6=no/' "$own/etc/default/ufw"
-        cp -a "$ufw"/usr/lib/. "$own/lib"
-        [ ! -d "$ufw/lib/ufw" ] || cp -a "$ufw/lib/ufw" "$own/lib"
-      fi
-      mount -t overlay none -o "lowerdir=$own/etc:/etc" /etc
-      mount --bind "$own/etc/ufw" /etc/ufw
-      mount --bind "$own/etc/default" /etc/default
-      mount -t overlay none -o "lowerdir=$own/lib:/usr/lib" /usr/lib
-      mount -t tmpfs none /run
-      exec /usr/bin/python3 "$ufw/usr/sbin/ufw" "$@"
-      """;
-
-  private static final String OTHER_CLIENT = "192.0.2.253";
-
-  @RegisterExtension final Hosts hosts = new Hosts();
-  private Host host;
-
-  @BeforeEach
-  void start() throws IOException {
-    host = hosts.host();
-    hosts.serve(hosts.wire, "world");
-    hosts.wire.ip(List.of("address add " + OTHER_CLIENT + "/24 dev br0"));
-    hosts.publish();
-  }
-
-  /// A task that listens on port 80, which the node publishes as 5433.
-  private Namespace database() throws IOException {
-    var port =
-        PortConfig.newBuilder()
-            .setProtocol(Protocol.PROTOCOL_TCP)
-            .setPublishedPort(5433)
-            .setTargetPort(80)
-            .setPublishMode(PublishMode.PUBLISH_MODE_HOST);
-    return hosts.serve(host.attach("db", Mode.BRIDGE, List.of(), port.build()), "db");
-  }
-
-  /// A socket at 6433, as the mesh's proxy has for a replica with the port 80 on any node.
-  private void proxy() throws IOException {
-    hosts.closeLater(
-        host.own().call(() -> ServerSocketChannel.open().bind(new InetSocketAddress(6433), 999)));
-    host.networks.guardMesh(List.of(new OpenPort("tcp", 6433, 6433, 80, Set.of(), false)));
-  }
-
-  private boolean isOpen(String client, int port) throws IOException {
-    var socket = hosts.wire.call(() -> SocketChannel.open().socket());
-    try (socket) {
-      socket.bind(new InetSocketAddress(client, 0));
-      socket.connect(new InetSocketAddress(host.address(), port), 300);
-      return true;
-    } catch (IOException e) {
-      return false;
-    }
-  }
-
-  private void run(String lines) throws IOException {
-    for (var line : lines.split(";", -1)) {
-      host.own().run(line.strip().split(" "));
-    }
-  }
-
-  private void ufw(String words) throws IOException {
-    var files = hosts.directory.resolve("ufw");
-    if (!Files.exists(files)) {
-      hosts.closeLater(() -> FileTree.delete(files));
-    }
-    var command = new ArrayList<>(List.of("unshare", "--mount", "sh", "-ec", WITH_UFW));
-    command.addAll(List.of(UFW.toString(), files.toString()));
-    command.addAll(List.of(words.split(" ")));
-    host.own().run(command.toArray(String[]::new));
-  }
-
+final class FirewallAsRootTest extends FirewalledHost {
   @Test
   @Tag("slow")
   void theRealUfwClosesAPortByEitherNumberAndLetsTasksOut() throws IOException {
     assumeTrue(Files.exists(UFW), "needs ufw from tools/install-packages");
     var task = database();
     ufw("default reject routed");
+    ufw("allow 5433");
     ufw("--force enable");
     await("the port", () -> isOpen(STRANGER, 5433));
     assertThat(get(task, STRANGER)).startsWith("world");
@@ -137,7 +41,8 @@ final class FirewallAsRootTest {
       ufw("route delete deny " + port);
       await("the port", () -> isOpen(STRANGER, 5433));
     }
-    assertThat(host.own().run("nft", "list tables")).doesNotContain("refusals");
+    ufw("--force disable");
+    await("the removal", () -> !host.own().run("nft", "list tables").contains("refusals"));
   }
 
   @ParameterizedTest
@@ -174,7 +79,7 @@ final class FirewallAsRootTest {
         "DOCKER-USER -d 172.17.0.0/16",
         "FORWARD -d 172.16.0.0/12"
       })
-  void aRefusalOfOtherNetworksClosesNothingAndHidesNoWarning(String rule) throws IOException {
+  void aRefusalOfOtherNetworksClosesNothing(String rule) throws IOException {
     run(
         "@ -N DOCKER-USER; @ -P FORWARD DROP; @ -A FORWARD -j DOCKER-USER; @ -A %s -p tcp --syn -j DROP"
             .formatted(rule)
@@ -184,7 +89,7 @@ final class FirewallAsRootTest {
 
     await("the port", () -> isOpen(STRANGER, 5433));
     hosts.publish();
-    assertThat(texts(host.description().getFirewall().getBypassedList())).contains("tcp 1-65535");
+    assertThat(host.description().hasHostFirewall()).isFalse();
   }
 
   @Test
@@ -201,7 +106,7 @@ final class FirewallAsRootTest {
     assertThat(isOpen(STRANGER, 6433)).isFalse();
     hosts.publish();
     assertThat(texts(host.description().getFirewall().getClosedToProxyList()))
-        .startsWith("tcp 1-6999", "tcp 7001-7999", "tcp 8001-65535");
+        .startsWith("tcp 1-6999", "tcp 7001-65535");
     run("iptables-nft -A INPUT -p tcp --dport 6433 -j ACCEPT");
     await("the port", () -> isOpen(STRANGER, 6433));
   }
@@ -235,10 +140,11 @@ final class FirewallAsRootTest {
     await("the refusal", () -> !isOpen(STRANGER, 6433));
     await("the exception", () -> isOpen(OTHER_CLIENT, 6433));
     await("the other port", () -> isOpen(STRANGER, 5433));
-    host.own().nft("insert rule inet wall forward limit rate 1/hour accept");
+    host.own().nft("insert rule inet wall forward meta pkttype host accept");
     await(
         "the doctor's warning",
-        () -> host.networks.probeFirewall().toString().contains("limit rate 1/hour"));
+        () -> host.networks.probeFirewall().toString().contains("meta pkttype host"));
+    assertThat(isOpen(STRANGER, 6433)).isFalse();
   }
 
   @Test
@@ -255,7 +161,7 @@ final class FirewallAsRootTest {
 
   @Test
   void theSettingKeepsAPortClosedUntilARuleAcceptsItAndTheManagersLearnWhich() throws IOException {
-    host.networks.forbidFirewallBypass();
+    host.networks.setFirewallBypass(FirewallBypass.FIREWALL_BYPASS_NEVER);
     run("iptables-nft -P FORWARD DROP; iptables-nft -P INPUT DROP");
     hosts.pass(NodeNetworks.REPAIR_PERIOD);
     var task = database();
@@ -283,7 +189,8 @@ final class FirewallAsRootTest {
   void tasksWorkBehindChainsThatEndWithARefusal(String program) throws IOException {
     run(
         """
-        @ -A INPUT -j REJECT; @ -A FORWARD -p tcp -j REJECT --reject-with tcp-reset;
+        @ -A INPUT -p tcp --dport 5433 -j ACCEPT; @ -A INPUT -j REJECT;
+        @ -A FORWARD -p tcp -j REJECT --reject-with tcp-reset;
         @ -A FORWARD -j REJECT; @ -N Services; @ -A OUTPUT -d 169.254.0.0/16 -j Services;
         @ -A Services -d 169.254.0.0/16 -p tcp -j REJECT; @ -A OUTPUT -j DROP\
         """

@@ -59,9 +59,7 @@ public final class StandaloneWorker implements AutoCloseable {
             "",
             hostPorts,
             config.nanoTime());
-    if (!config.firewallBypass()) {
-      networks.forbidFirewallBypass();
-    }
+    networks.setFirewallBypass(config.firewallBypass());
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
     runtimes.containers().allowPrivileged(config.allowPrivileged());

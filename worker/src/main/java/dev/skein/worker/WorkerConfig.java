@@ -1,5 +1,6 @@
 package dev.skein.worker;
 
+import dev.skein.proto.v1.FirewallBypass;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.NodePort;
 import dev.skein.worker.neighbour.HostSurvey;
@@ -33,7 +34,7 @@ import java.util.random.RandomGenerator;
 /// @param dockerSocket when containers get the daemon's socket in place of Docker's
 /// @param allowPrivileged whether containers may be privileged or see the node's processes
 /// @param allowEmulation whether virtual machines may run without KVM
-/// @param firewallBypass whether published ports pass a firewall that refuses by default
+/// @param firewallBypass which published ports bypass the input rules of the host's firewall
 /// @param clock dates events and times waits; must not jump
 /// @param nanoTime a monotonic clock in nanoseconds
 public record WorkerConfig(
@@ -54,7 +55,7 @@ public record WorkerConfig(
     DockerSocket dockerSocket,
     boolean allowPrivileged,
     boolean allowEmulation,
-    boolean firewallBypass,
+    FirewallBypass firewallBypass,
     InstantSource clock,
     LongSupplier nanoTime,
     RandomGenerator random) {

@@ -155,9 +155,7 @@ public final class WorkerNode implements AutoCloseable {
             wireGuard,
             hostPorts,
             config.nanoTime());
-    if (!config.firewallBypass()) {
-      networks.forbidFirewallBypass();
-    }
+    networks.setFirewallBypass(config.firewallBypass());
     tunnelCapability =
         new TunnelCapability(
             networks.tunnelCapability(),

@@ -25,6 +25,7 @@ import dev.skein.node.Daemon;
 import dev.skein.node.process.DaemonOptions;
 import dev.skein.node.process.FailFast;
 import dev.skein.node.swarm.TaskLeftovers;
+import dev.skein.proto.v1.FirewallBypass;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.NodePort;
 import dev.skein.state.ratis.server.RatisLogging;
@@ -113,7 +114,8 @@ public final class DaemonCommand implements CommandProvider {
             Flag.bool("allow-emulation", "Allow VMs to run without KVM (much slower)"),
             Flag.bool(
                 "no-firewall-bypass",
-                "Keep published ports closed unless a host firewall rule allows them"),
+                "Make published ports obey the host firewall even if they have an exception; if"
+                    + " false, all bypass its input rules"),
             Flag.string("hostname", "name", "Node host name (default the machine's)"),
             Flag.list("label", "key=value", "Engine label, for placement constraints"),
             Flag.list(
@@ -202,13 +204,22 @@ public final class DaemonCommand implements CommandProvider {
         arguments.is("allow-privileged"),
         arguments.is("allow-emulation")
             || "1".equals(context.environment().get("SKEIN_ALLOW_EMULATION")),
-        !arguments.is("no-firewall-bypass"),
+        firewallBypass(arguments),
         requireNonNullElse(
             arguments.get("transfer-port", Integer.class), TransferConfig.DEFAULT_PORT),
         arguments.number("transfer-rate", 0),
         !arguments.is("no-remote-upgrade"),
         arguments.is("force-new-cluster"),
         programs(context));
+  }
+
+  private static FirewallBypass firewallBypass(Arguments arguments) {
+    if (!arguments.has("no-firewall-bypass")) {
+      return FirewallBypass.FIREWALL_BYPASS_BY_EXCEPTION;
+    }
+    return arguments.is("no-firewall-bypass")
+        ? FirewallBypass.FIREWALL_BYPASS_NEVER
+        : FirewallBypass.FIREWALL_BYPASS_ALWAYS;
   }
 
   private static Integer port(String text) {

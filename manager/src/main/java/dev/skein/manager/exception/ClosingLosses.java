@@ -5,6 +5,7 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.route.state.Bypasses;
+import dev.skein.manager.service.state.ClosedPorts;
 import dev.skein.manager.service.state.ServiceExceptions;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.network.FirewallExceptions;
@@ -31,7 +32,7 @@ final class ClosingLosses {
     var ports = new ArrayList<Loss>();
     for (var settlement : settlements) {
       ports.addAll(unpublished(settlement));
-      ports.addAll(behindFirewall(settlement, firewalls));
+      ports.addAll(behindFirewall(state, settlement, firewalls));
     }
     var listed = new ArrayList<>(ports.stream().limit(PORTS_MAX).toList());
     if (ports.size() > PORTS_MAX) {
@@ -71,7 +72,7 @@ final class ClosingLosses {
   }
 
   private static List<Loss> behindFirewall(
-      ServiceSettlement settlement, BypassedFirewalls firewalls) {
+      ClusterState state, ServiceSettlement settlement, BypassedFirewalls firewalls) {
     var losses = new ArrayList<Loss>();
     for (var exception : settlement.settled()) {
       var port =
@@ -83,23 +84,26 @@ final class ClosingLosses {
             Losses.of(
                 LossType.LOSS_TYPE_ACCESS,
                 settlement.name(),
-                "the firewall of %s closes port %s of service %s: to keep it open, first run %s"
-                    + " there",
+                "the firewall of %s closes port %s of service %s: %s",
                 UserText.some(nodes, NAMES_MAX),
                 ServicePorts.mapping(port.get()) + "/" + Ports.name(Ports.protocol(port.get())),
                 settlement.name(),
-                howToOpen(port.get())));
+                howToOpen(state, settlement, port.get())));
       }
     }
     return losses;
   }
 
-  private static String howToOpen(PortConfig port) {
+  private static String howToOpen(
+      ClusterState state, ServiceSettlement settlement, PortConfig port) {
     if (port.getPublishedPort() == 0) {
-      return "publish it with a fixed number, and allow that number there";
+      return "to keep it open, first publish it with a fixed number, and allow that number there";
     }
-    return "run \"ufw allow %1$s\" or \"firewall-cmd --permanent --add-port=%1$s && firewall-cmd --reload\" there"
-        .formatted(Ports.text(Ports.protocol(port), port.getPublishedPort()));
+    var reported = ClosedPorts.explain(state, settlement.after(), port);
+    return reported.isEmpty()
+        ? "to keep it open, first admit its clients there, which \"ufw allow %s\" does for everyone"
+            .formatted(Ports.text(Ports.protocol(port), port.getPublishedPort()))
+        : "without the exception, " + String.join("; ", reported);
   }
 
   private static List<Loss> ofTasks(

@@ -2,24 +2,42 @@ package dev.skein.manager.stack;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.route.query.OpenAddresses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.AppProtocol;
+import dev.skein.proto.v1.FirewallBypass;
+import dev.skein.proto.v1.HostFirewall.Tool;
+import dev.skein.proto.v1.HostFirewall.Verdict;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PortOptions;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.state.ChangeSets;
 import java.util.List;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 class FirewallWarningsTest extends ReviewedStack {
 
-  /// A node whose firewall refuses all TCP ports up to 9000, and has a rule for the target 443.
-  private void walled(String name, boolean forbidden) {
+  /// A node whose firewall closes the TCP ports up to 9000 by default, and denies 9001.
+  private void walled(String name, Tool tool, FirewallBypass bypass) {
     world.node(
         name,
         node -> {
-          var firewall = node.getDescriptionBuilder().getFirewallBuilder().setForbidden(forbidden);
-          firewall.addBypassedBuilder().setProtocol("tcp").setFirst(1).setLast(9000);
-          firewall.addDecidedTargetsBuilder().setProtocol("tcp").setFirst(443).setLast(443);
-          firewall.addClosedToProxyBuilder().setProtocol("tcp").setFirst(8000).setLast(9500);
+          var firewall = node.getDescriptionBuilder().getHostFirewallBuilder().setBypass(bypass);
+          var input = firewall.addChainsBuilder().setTool(tool).setPlace("public");
+          input
+              .addPortsBuilder()
+              .setProtocol("tcp")
+              .setFirst(1)
+              .setLast(9000)
+              .setVerdict(Verdict.VERDICT_DEFAULT);
+          input
+              .addPortsBuilder()
+              .setProtocol("tcp")
+              .setFirst(9001)
+              .setLast(9001)
+              .setVerdict(Verdict.VERDICT_RESTRICTED);
           node.getDescriptionBuilder()
               .getHostBuilder()
               .addReservedPortsBuilder()
@@ -29,74 +47,98 @@ class FirewallWarningsTest extends ReviewedStack {
         });
   }
 
-  private List<String> adding(int published, int target, String address) throws Rejection {
-    return adding(port(published, target).setHostAddr(address));
+  private void walled(String name) {
+    walled(name, Tool.TOOL_UFW, FirewallBypass.FIREWALL_BYPASS_BY_EXCEPTION);
   }
 
   private static PortConfig.Builder port(int published, int target) {
     return PortConfig.newBuilder().setPublishedPort(published).setTargetPort(target);
   }
 
-  private List<String> adding(PortConfig.Builder port) throws Rejection {
-    return review(updating("db", spec -> spec.getEndpointSpecBuilder().addPorts(port)))
-        .warnings()
-        .stream()
-        .filter(warning -> warning.contains("firewall"))
+  private List<String> adding(PortConfig.Builder port, String... exceptions) throws Rejection {
+    return warnings(spec ->
+        spec.addAllTaskFirewallAllow(List.of(exceptions)).getEndpointSpecBuilder().addPorts(port));
+  }
+
+  private List<String> warnings(Consumer<ServiceSpec.Builder> change) throws Rejection {
+    return review(updating("db", change)).warnings().stream()
+        .filter(warning -> warning.contains("the firewall of"))
         .toList();
   }
 
-  @Test
-  void aNewPortNamesTheNodesWhoseFirewallWouldRefuseIt() throws Rejection {
-    walled("wall1", false);
-    walled("wall2", false);
-    walled("strict", true);
+  private List<String> deployDatabase() throws Rejection {
     mount("db", "data");
     publish("db", 5433);
+    return deployed().getWarningsList();
+  }
 
-    assertThat(deployed().getWarningsList())
+  @Test
+  void aNewPortNamesTheNodesThatCloseItAndTheLineForEach() throws Rejection {
+    walled("wall1");
+    walled("wall2");
+    walled("zone", Tool.TOOL_FIREWALLD, FirewallBypass.FIREWALL_BYPASS_BY_EXCEPTION);
+    walled("opted-out", Tool.TOOL_UFW, FirewallBypass.FIREWALL_BYPASS_ALWAYS);
+
+    assertThat(deployDatabase())
+        .anyMatch(it ->
+            it.endsWith(
+                "the firewall of wall1, wall2 keeps port 5433/tcp closed: to open it, run \"ufw"
+                    + " allow 5433/tcp\" there"))
         .anyMatch(
-            it -> it.contains("Skein opens the firewall of wall1, wall2 for port 5433:80/tcp"))
-        .anyMatch(it -> it.contains("the firewall of strict keeps port 5433:80/tcp closed"));
+            it -> it.matches(".*of zone keeps.*--permanent --zone=public --add-port=5433/tcp.*"));
     assertThat(dryRun().answer().getWarningsList()).noneMatch(it -> it.contains("firewall"));
-    assertThat(adding(8080, 81, "")).hasSize(2).allMatch(it -> it.contains("port 8080:81/tcp"));
-    assertThat(adding(9001, 81, "")).isEmpty();
-    assertThat(adding(8443, 443, "")).isEmpty();
-    assertThat(adding(8080, 81, "127.0.0.1")).isEmpty();
-    assertThat(adding(8090, 81, "")).as("a reserved port").isEmpty();
+    assertThat(adding(port(8080, 81))).hasSize(2).allMatch(it -> it.contains("port 8080/tcp"));
+    assertThat(adding(port(9002, 81))).isEmpty();
+    assertThat(adding(port(8080, 81).setHostAddr("127.0.0.1"))).isEmpty();
+    assertThat(adding(port(8090, 81))).as("a reserved port").isEmpty();
   }
 
   @Test
-  void aPortThatGainsAnOptionOfTheProxyIsWarnedOfAgain() throws Rejection {
-    walled("wall", false);
-    mount("db", "data");
-    publish("db", 8080);
-    var _ = deployed();
+  void theListOfPublicPortsNamesANodeThatJoinedLater() throws Rejection {
+    assertThat(deployDatabase()).noneMatch(it -> it.contains("firewall"));
+    walled("late");
+    var service = service("db").toBuilder();
+    service.getEndpointBuilder().clearPorts().addPorts(port(5433, 80));
+    world.change(ChangeSets.update(service.build()));
 
-    var limited =
-        updating(
-            "db",
-            spec ->
-                spec.getEndpointSpecBuilder().getPortsBuilder(0).getOptionsBuilder().setMaxRate(5));
-
-    assertThat(review(limited).warnings())
-        .anyMatch(it -> it.contains("wall keeps port 8080:80/tcp closed"));
+    assertThat(
+            OpenAddresses.pages(ReadScope.all(world.state()))
+                .getLast()
+                .getExposure()
+                .getAddressesList())
+        .anyMatch(
+            row -> row.getRemark().startsWith("the firewall of late keeps port 5433/tcp closed"));
   }
 
   @Test
-  void aPortThatNeedsTheProxyIsCalledClosedIfAnInputChainRefusesIt() throws Rejection {
-    walled("wall", false);
-    walled("strict", true);
-    mount("db", "data");
-    var _ = deployed();
+  void theAdviceAdmitsNoMoreClientsThanThePortIsMeantFor() throws Rejection {
+    walled("wall");
+    var _ = deployDatabase();
+
+    assertThat(adding(port(6000, 5432)).getFirst())
+        .contains(
+            "to admit one client, run \"ufw allow from CLIENT_IP to any port 6000 proto tcp\"");
+    assertThat(adding(port(6000, 81).setHostAddr("10.1.0.5")).getFirst())
+        .contains("\"ufw allow to 10.1.0.5 port 6000 proto tcp\"");
+    var office = PortOptions.newBuilder().addAllow("203.0.113.0/24");
+    assertThat(adding(port(6000, 5432).setOptions(office)).getFirst())
+        .contains("\"ufw allow from 203.0.113.0/24 to any port 6000 proto tcp\"");
+    assertThat(adding(port(9001, 81)).getFirst()).endsWith("by its rules for this port");
+  }
+
+  @Test
+  void anExceptionOpensOnlyTheKernelPathAndItsRemovalIsWarnedOf() throws Rejection {
+    walled("wall");
+    walled("strict", Tool.TOOL_UFW, FirewallBypass.FIREWALL_BYPASS_NEVER);
+    var _ = deployDatabase();
     var http = PortOptions.newBuilder().setApp(AppProtocol.APP_PROTOCOL_HTTP);
 
-    for (var published : List.of(8080, 9400)) {
-      assertThat(adding(port(published, 81).setOptions(http)))
-          .singleElement()
-          .asString()
-          .contains("the firewall of strict, wall keeps port", "\"ufw allow " + published + "\"");
-    }
-    assertThat(adding(port(9600, 81).setOptions(http))).isEmpty();
-    assertThat(adding(9400, 81, "")).isEmpty();
+    assertThat(adding(port(8080, 81), "host-firewall:8080/tcp").getFirst())
+        .contains("of strict keeps");
+    assertThat(adding(port(8080, 81).setOptions(http), "host-firewall:8080/tcp").getFirst())
+        .contains("of strict, wall keeps");
+    var _ = carryOut(updating("db", spec -> spec.addTaskFirewallAllow("host-firewall:5433/tcp")));
+    assertThat(warnings(ServiceSpec.Builder::clearTaskFirewallAllow).getFirst())
+        .contains("wall keeps port 5433/tcp closed");
   }
 }

@@ -1,6 +1,7 @@
 package dev.skein.node.process;
 
 import dev.skein.api.http.ApiConfig;
+import dev.skein.proto.v1.FirewallBypass;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.NodePort;
 import dev.skein.worker.runtime.DockerSocket;
@@ -24,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 /// @param dockerSocket when containers get the daemon's socket in place of Docker's
 /// @param allowPrivileged whether containers may be privileged or see the node's processes
 /// @param allowEmulation whether virtual machines may run without KVM
-/// @param firewallBypass whether published ports pass a firewall that refuses by default
+/// @param firewallBypass which published ports bypass the input rules of the host's firewall
 /// @param transferPort where other nodes get images; 0 for any free port
 /// @param transferRate bytes per second that the node sends them at most; 0 for no limit
 /// @param remoteUpgrade whether managers may replace this node's program
@@ -43,7 +44,7 @@ public record DaemonOptions(
     DockerSocket.Mode dockerSocket,
     boolean allowPrivileged,
     boolean allowEmulation,
-    boolean firewallBypass,
+    FirewallBypass firewallBypass,
     int transferPort,
     long transferRate,
     boolean remoteUpgrade,

@@ -11,6 +11,7 @@ import dev.skein.manager.network.HostNetworks;
 import dev.skein.manager.network.NetworkCatalog;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.service.query.ServiceExplanation;
+import dev.skein.manager.service.state.ClosedPorts;
 import dev.skein.manager.volume.query.VolumeProblems;
 import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.manager.volume.state.VolumeBackupStates;
@@ -35,6 +36,7 @@ import java.util.stream.Collectors;
 /// without a schedule for backups. Pure.
 final class ClusterChecks {
   private static final int NAMES_MAX = 10;
+  private static final int CLOSED_PORTS_MAX = 50;
 
   /// Long enough for weekly backups.
   private static final Duration BACKUP_OLD = Duration.ofDays(8);
@@ -65,6 +67,7 @@ final class ClusterChecks {
     }
     findings.addAll(volumes(state, now));
     findings.addAll(subnets(state));
+    findings.addAll(closedPorts(state));
     if (cluster.hasRootRotation()) {
       findings.add(
           warning(
@@ -105,6 +108,23 @@ final class ClusterChecks {
     return status.hasLastSuccessAt() && age.compareTo(BACKUP_OLD) < 0
         ? ok("backup", seen)
         : warning("backup", seen + advice);
+  }
+
+  /// Only informs, because the admin may want these ports closed.
+  private static List<Finding> closedPorts(ClusterState state) {
+    var details = new ArrayList<String>();
+    for (var service : state.services().values()) {
+      for (var port : service.getEndpoint().getPortsList()) {
+        ClosedPorts.explain(state, service, port)
+            .forEach(why -> details.add("service " + service.getSpec().getName() + ": " + why));
+      }
+    }
+    details.sort(null);
+    if (details.size() > CLOSED_PORTS_MAX) {
+      details.subList(CLOSED_PORTS_MAX, details.size()).clear();
+      details.add("there are more, which \"skein route public\" lists");
+    }
+    return details.stream().map(detail -> skipped("closed ports", detail)).toList();
   }
 
   private static List<Finding> subnets(ClusterState state) {

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.skein.host.file.FileTree;
 import dev.skein.node.Daemon;
 import dev.skein.node.process.DaemonOptions;
+import dev.skein.proto.v1.FirewallBypass;
 import dev.skein.proto.v1.InitRequest;
 import dev.skein.proto.v1.LocalNodeState;
 import dev.skein.state.ratis.storage.OfflineRaftState;
@@ -126,7 +127,7 @@ final class RecoveryAdviceTest {
             DockerSocket.Mode.NEVER,
             false,
             false,
-            true,
+            FirewallBypass.FIREWALL_BYPASS_BY_EXCEPTION,
             0,
             0,
             false,

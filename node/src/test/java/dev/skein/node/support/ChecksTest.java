@@ -5,12 +5,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.skein.common.time.Times;
 import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.node.ClockSkew;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Diagnosis.Finding;
 import dev.skein.proto.v1.Diagnosis.Severity;
 import dev.skein.proto.v1.HolderState;
+import dev.skein.proto.v1.HostFirewall;
 import dev.skein.proto.v1.Image;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.Node;
@@ -127,6 +129,46 @@ class ChecksTest {
         .singleElement()
         .asString()
         .contains("shop_default: subnet 10.0.1.0/24 overlaps the network 10.0.0.0/23");
+  }
+
+  @Test
+  void aPortThatAFirewallClosesIsNamedButIsNoFailure() {
+    var node = Node.newBuilder().setId("a");
+    var input =
+        node.getDescriptionBuilder()
+            .setHostname("late")
+            .getHostFirewallBuilder()
+            .addChainsBuilder();
+    input
+        .setTool(HostFirewall.Tool.TOOL_UFW)
+        .addPortsBuilder()
+        .setProtocol("tcp")
+        .setFirst(1)
+        .setLast(9000)
+        .setVerdict(HostFirewall.Verdict.VERDICT_DEFAULT);
+    var service = Service.newBuilder().setId("s");
+    service
+        .getSpecBuilder()
+        .setName("web")
+        .getTaskTemplateBuilder()
+        .getContainerSpecBuilder()
+        .setImage("web");
+    service.getEndpointBuilder().addPortsBuilder().setPublishedPort(8080).setTargetPort(80);
+    var cluster = Cluster.newBuilder().setId("c").setFeatureLevel(FeatureLevels.PROGRAM);
+    var creation =
+        ChangeSets.of(
+            NOW,
+            ChangeSets.create(cluster.build()),
+            ChangeSets.create(node.build()),
+            ChangeSets.create(service.build()));
+    var state = ClusterState.empty().apply(1, List.of(creation)).state();
+
+    assertThat(ClusterChecks.of(state, List.of(), NOW))
+        .filteredOn(finding -> finding.getCheck().equals("closed ports"))
+        .singleElement()
+        .matches(finding -> result(finding).equals("skipped"))
+        .matches(
+            finding -> finding.getDetail().matches("service web: .* of late .*ufw allow 8080.*"));
   }
 
   @Test

@@ -48,9 +48,9 @@ final class HostFilter {
       }
       var records = sandboxes.records();
       var open =
-          records.stream()
-              .flatMap(task -> task.getPortsList().stream())
-              .map(port -> OpenPort.of(node, port))
+          sandboxes.values().stream()
+              .map(task -> OpenPort.of(node, task.record().getPortsList(), guard.policy(task.id())))
+              .flatMap(List::stream)
               .toList();
       problems.attempt("firewall's refusals", () -> guard.set(PortGuard.Kind.TASKS, open));
       ports.apply(PortNftRules.of(node, records));

@@ -9,7 +9,11 @@ import dev.skein.host.process.KernelText;
 import dev.skein.model.tunnel.Tunnels;
 import dev.skein.overlay.table.NetworkTable;
 import dev.skein.overlay.wiring.RefusalRules.Client;
+import dev.skein.proto.v1.FirewallBypass;
+import dev.skein.proto.v1.HostFirewall;
+import dev.skein.proto.v1.HostFirewallPolicy;
 import dev.skein.proto.v1.NetworkPeer;
+import dev.skein.proto.v1.NodeDescription;
 import dev.skein.proto.v1.NodeFirewall;
 import java.io.IOException;
 import java.net.Inet4Address;
@@ -19,9 +23,13 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -45,7 +53,9 @@ public final class PortGuard {
   private final Supplier<NetworkTable> table;
   private final EnumMap<Kind, Part> parts = new EnumMap<>(Kind.class);
 
-  private volatile boolean strict;
+  private final Map<String, HostFirewallPolicy> policies = new ConcurrentHashMap<>();
+  private volatile FirewallBypass bypass = FirewallBypass.FIREWALL_BYPASS_BY_EXCEPTION;
+  private volatile HostFirewall verdicts = HostFirewall.getDefaultInstance();
   private volatile NodeFirewall report = NodeFirewall.getDefaultInstance();
   private List<FilterChain> firewall = List.of();
 
@@ -55,7 +65,6 @@ public final class PortGuard {
   private static final class Part {
     final StaticNftTable rules;
     List<OpenPort> ports = List.of();
-    Set<RefusalRules.Doubt> doubts = Set.of();
 
     /// All that the rules in the kernel depend on.
     List<Object> applied = List.of();
@@ -70,9 +79,19 @@ public final class PortGuard {
     this.table = table;
   }
 
-  /// Keeps every port closed that the firewall refuses by default. Call it before all else.
-  public void forbidBypass() {
-    strict = true;
+  /// Takes the daemon's setting. Call it before all else.
+  public void setBypass(FirewallBypass setting) {
+    bypass = setting;
+  }
+
+  /// Sets a task's policy for the next [#set], and returns whether it has changed.
+  public boolean setPolicy(String taskId, @Nullable HostFirewallPolicy policy) {
+    var before = policy == null ? policies.remove(taskId) : policies.put(taskId, policy);
+    return !Objects.equals(before, policy);
+  }
+
+  @Nullable HostFirewallPolicy policy(String taskId) {
+    return policies.get(taskId);
   }
 
   /// Sets the ports of a kind. Blocks until the kernel guards them.
@@ -108,12 +127,19 @@ public final class PortGuard {
     if (!version.equals(listed)) {
       var now = FirewallListing.of(node.host(), Set.of("input", "forward"));
       if (!now.equals(firewall)) {
-        var found = FirewallReport.of(now, new Client(outerLink(), STRANGER, node.address()));
-        report = found.setForbidden(strict).build();
+        var found = judge(now);
+        var never = bypass == FirewallBypass.FIREWALL_BYPASS_NEVER;
+        report = new FirewallReport(found).build().setForbidden(never).build();
+        verdicts = HostFirewall.newBuilder().addAllChains(found.chains()).setBypass(bypass).build();
         firewall = now;
       }
       listed = version;
     }
+  }
+
+  private FirewallVerdicts judge(List<FilterChain> chains) throws IOException {
+    return new FirewallVerdicts(
+        new FirewallView(chains, true, bypass), new Client(outerLink(), STRANGER, node.address()));
   }
 
   /// The link of the default route, or else that of the node's address.
@@ -139,14 +165,13 @@ public final class PortGuard {
       }
       return;
     }
-    var wanted = new RefusalRules(firewall, part.ports, addresses(peers.values()), strict);
+    var wanted = new RefusalRules(firewall, part.ports, addresses(peers.values()), bypass);
     part.applied = List.of();
     if (wanted.chains().isEmpty()) {
       part.rules.deleteIfPresent();
     } else {
       part.rules.repair(wanted.chains());
     }
-    part.doubts = wanted.doubts();
     part.applied = inputs;
   }
 
@@ -157,20 +182,43 @@ public final class PortGuard {
         .toList();
   }
 
-  /// For the node's description; empty if no port needs a warning. Does not block.
-  public Optional<NodeFirewall> report() {
-    return Optional.of(report)
-        .filter(each -> each.getBypassedCount() + each.getClosedToProxyCount() > 0);
+  /// Adds what the firewall does to published ports. Does not block.
+  public void describe(NodeDescription.Builder description) {
+    var ports = report;
+    if (ports.getBypassedCount() + ports.getClosedToProxyCount() > 0) {
+      description.setFirewall(ports);
+    }
+    var chains = verdicts;
+    if (chains.getChainsCount() > 0) {
+      description.setHostFirewall(chains);
+    }
   }
 
-  /// Names the rules that are not understood, and so may let clients past a refusal.
-  public synchronized List<String> doubts(int countMax) {
-    return parts.values().stream()
-        .flatMap(part -> part.doubts.stream())
-        .distinct()
+  /// Names the rules that Skein can't interpret, and says what follows for which port.
+  public synchronized List<String> doubts(int countMax) throws IOException {
+    var judged = judge(firewall);
+    var first = new LinkedHashMap<FirewallVerdicts.Doubt, OpenPort>();
+    parts.values().stream()
+        .flatMap(part -> part.ports.stream())
+        .filter(port -> !port.forNodes())
+        .forEach(port ->
+            judged
+                .doubts(port, port.obeys(bypass) && port.skipsInput())
+                .forEach(doubt -> first.putIfAbsent(doubt, port)));
+    return first.entrySet().stream()
         .limit(countMax)
-        .map(doubt -> FirewallListing.describe(node.host(), doubt.base(), doubt.rule()))
+        .map(entry -> describe(entry.getKey(), entry.getValue()))
         .toList();
+  }
+
+  private String describe(FirewallVerdicts.Doubt doubt, OpenPort port) {
+    return "Skein can't interpret %s, so %s. Write the rule with addresses, interfaces and ports only."
+        .formatted(
+            FirewallListing.describe(node.host(), doubt.base(), doubt.rule()),
+            (port.obeys(bypass)
+                    ? "the clients that it admits can't reach port %d/%s"
+                    : "port %d/%s, which bypasses the firewall, may be open to all clients")
+                .formatted(port.published(), port.protocol()));
   }
 
   /// Tells which refusals also stop what other nodes send to this node's replicas. A forward chain

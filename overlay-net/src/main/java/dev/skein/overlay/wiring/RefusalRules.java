@@ -6,7 +6,9 @@ import dev.skein.host.net.filter.FilterRule;
 import dev.skein.host.net.filter.FilterRule.Action;
 import dev.skein.host.net.filter.Packet;
 import dev.skein.model.tunnel.Tunnels;
+import dev.skein.overlay.wiring.FirewallView.Base;
 import dev.skein.overlay.wiring.StaticNftTable.Chain;
+import dev.skein.proto.v1.FirewallBypass;
 import java.net.Inet4Address;
 import java.net.InetAddress;
 import java.util.ArrayList;
@@ -20,14 +22,15 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
-/// Makes the refusals of the host's firewall hold for the ports of tasks. Pure.
+/// Enforces a [FirewallView] for the ports of tasks. Pure.
 ///
-/// A forward chain sees a client's packet only after its translation, so it has the target port, or
-/// the port of a task on another node, and it never sees the proxy's clients. These rules are a
-/// copy of such a chain that runs before the translation. In it, a condition about the destination
-/// port is a list of the ports whose published or target number meets it. The chain's default is
-/// left out, unless the daemon must not bypass it.
+/// An input chain never sees a packet that the kernel translates for a task. A forward chain sees
+/// it only afterwards, so it has the target port, or the port of a task on another node, and it
+/// never sees the proxy's clients. These rules are copies of such chains that run before the
+/// translation. In them, a condition about the destination port is a list of the ports that meet
+/// it.
 final class RefusalRules {
 
   /// After conntrack, and before the translations.
@@ -40,35 +43,39 @@ final class RefusalRules {
   private static final List<String> OWN_LINKS =
       List.of("lo", HostNftRules.MESH_TUNNEL, Uplinks.PREFIX + "*", Tunnels.LINK_PREFIX + "*");
 
-  /// A rule that is not understood, and may let clients past a refusal.
-  record Doubt(FilterChain base, FilterRule rule) {}
-
   private final Map<String, Chain> chains = new HashMap<>();
-  private final Set<Doubt> doubts = new LinkedHashSet<>();
   private final List<InetAddress> nodes;
   private int jumps;
 
   /// @param firewall the input and forward chains
   /// @param nodes the addresses of the cluster's members
-  /// @param strict whether a port needs an accepting rule if a chain refuses by default
   RefusalRules(
-      List<FilterChain> firewall, List<OpenPort> ports, List<InetAddress> nodes, boolean strict) {
+      List<FilterChain> firewall,
+      List<OpenPort> ports,
+      List<InetAddress> nodes,
+      FirewallBypass bypass) {
     this.nodes = nodes;
+    var obeying = ports.stream().filter(port -> port.obeys(bypass)).toList();
+    var bypassing = ports.stream().filter(port -> !port.obeys(bypass)).toList();
     for (var ipv4 : List.of(true, false)) {
-      var seeing = firewall.stream().filter(base -> base.sees(ipv4)).toList();
-      for (var base : seeing) {
-        if (strict || base.hook().equals("forward")) {
-          var copy = new Copy(base, ipv4, false);
-          var first = copy.of(ports);
-          if (!copy.refused.isEmpty()) {
-            chains.putAll(copy.made);
-            enter(ipv4, copy.refused, first.orElseThrow());
-          }
-        }
+      var view = new FirewallView(firewall, ipv4, bypass);
+      for (var base : view.forwards) {
+        copyRefusals(new Copy(base.strict(), ipv4, false), obeying);
+        copyRefusals(new Copy(base.listed(), ipv4, true), bypassing);
       }
-      var closed = seeing.stream().filter(FilterChain::isClosed).toList();
-      if (strict && !closed.isEmpty() && !ports.isEmpty()) {
-        requireConsent(closed, ipv4, ports);
+      var allowing = view.forwards.stream().map(Base::allowing).toList();
+      if (view.obeysForwardDefault) {
+        requireAccept(allowing, ipv4, obeying);
+      }
+      // Only IPv4 is translated.
+      var unseen = obeying.stream().filter(port -> ipv4 && port.skipsInput()).toList();
+      for (var base : view.inputs) {
+        if (base.isClosed()) {
+          var accepting = Stream.concat(Stream.of(base.strict()), allowing.stream());
+          requireAccept(accepting.toList(), ipv4, unseen);
+        } else {
+          copyRefusals(new Copy(base.strict(), ipv4, false), unseen);
+        }
       }
     }
   }
@@ -76,10 +83,6 @@ final class RefusalRules {
   /// None if nothing is refused.
   Map<String, Chain> chains() {
     return chains;
-  }
-
-  Set<Doubt> doubts() {
-    return doubts;
   }
 
   /// The first packet of a connection to a port, as a chain would see it without the translation.
@@ -105,15 +108,27 @@ final class RefusalRules {
     static final int PORT = 49_152;
   }
 
-  private void requireConsent(List<FilterChain> closed, boolean ipv4, List<OpenPort> ports) {
+  private void copyRefusals(Copy copy, List<OpenPort> ports) {
+    var first = copy.of(ports);
+    if (!copy.refused.isEmpty()) {
+      chains.putAll(copy.made);
+      enter(copy.ipv4, copy.refused, first.orElseThrow());
+    }
+  }
+
+  /// Drops the clients that none of these chains accepts.
+  private void requireAccept(List<FilterChain> accepting, boolean ipv4, List<OpenPort> ports) {
+    if (ports.isEmpty()) {
+      return;
+    }
     var rules = new ArrayList<String>();
-    for (var base : closed) {
-      var copy = new Copy(base, ipv4, true);
+    for (var base : accepting) {
+      var copy = new Copy(base, ipv4, false);
       copy.of(ports).ifPresent(first -> rules.add("jump " + first));
       chains.putAll(copy.made);
     }
     rules.add("drop");
-    var name = "consent_" + family(ipv4);
+    var name = "default_" + jumps++;
     chains.put(name, new Chain("", rules));
     enter(ipv4, ports, name);
   }
@@ -165,30 +180,27 @@ final class RefusalRules {
   }
 
   /// One base chain's copy for one address family. A rule that is not understood counts if it lets
-  /// clients in, so that the copy never refuses what the original accepts.
+  /// clients in. Only the chains for ports that bypass the firewall have such rules.
   private final class Copy {
     final Map<String, Chain> made = new HashMap<>();
     final Set<OpenPort> refused = new LinkedHashSet<>();
-    private final FilterChain listed;
+    final boolean ipv4;
     private final FilterChain base;
-    private final boolean ipv4;
-    private final boolean forConsent;
+    private final boolean failsOpen;
     private final Client anybody;
-    private final Map<FilterRule, List<OpenPort>> exceptions = new LinkedHashMap<>();
 
-    /// @param forConsent whether only a rule that is understood may accept
-    Copy(FilterChain listed, boolean ipv4, boolean forConsent) {
-      this.listed = listed;
-      base = RuleDestinations.asMeant(listed, ipv4);
+    /// @param failsOpen whether a jump beyond the limits accepts
+    Copy(FilterChain base, boolean ipv4, boolean failsOpen) {
+      this.base = base;
       this.ipv4 = ipv4;
-      this.forConsent = forConsent;
+      this.failsOpen = failsOpen;
       var task = RuleDestinations.ofATask(ipv4);
       anybody = new Client("", task, task);
     }
 
     /// Returns the name of the chain's copy; empty if no rule concerns the ports.
     Optional<String> of(List<OpenPort> ports) {
-      return of(base.beforeDefault(), ports, true, 0);
+      return of(base.rules(), ports, true, 0);
     }
 
     /// @param sure whether all jumps that lead here are understood
@@ -210,7 +222,6 @@ final class RefusalRules {
           }
         }
       }
-      exceptions.keySet().removeIf(rule -> rule.action() == Action.RETURN && rules.contains(rule));
       if (lines.isEmpty()) {
         return Optional.empty();
       }
@@ -222,17 +233,12 @@ final class RefusalRules {
     private String verdict(FilterRule rule, List<OpenPort> met, boolean certain, int depth) {
       return switch (rule.action()) {
         case CONTINUE -> "";
-        case ACCEPT, RETURN -> {
-          if (!certain) {
-            exceptions.put(rule, met);
-          }
-          yield rule.action() == Action.RETURN ? "return" : certain || !forConsent ? "accept" : "";
-        }
+        case ACCEPT -> "accept";
+        case RETURN -> "return";
         case REFUSE -> certain ? refuse(met) : "";
         case JUMP, GOTO -> {
           if (depth == DEPTH_MAX || jumps >= JUMPS_MAX) {
-            exceptions.put(rule, met);
-            yield forConsent ? "" : "accept";
+            yield failsOpen ? "accept" : "";
           }
           var jumping = rule.action() == Action.JUMP;
           yield of(base.rules(rule.target()), met, certain, depth + 1)
@@ -244,11 +250,6 @@ final class RefusalRules {
 
     private String refuse(List<OpenPort> ports) {
       refused.addAll(ports);
-      exceptions.forEach((rule, met) -> {
-        if (met.stream().anyMatch(ports::contains)) {
-          doubts.add(new Doubt(listed, rule));
-        }
-      });
       return "drop";
     }
 

@@ -18,10 +18,15 @@ public final class ContainerExceptions {
     return Stream.of(value.split(",")).map(String::strip).filter(one -> !one.isEmpty()).toList();
   }
 
-  /// Returns how the task firewall treats the container.
+  /// Returns how the task firewall and the host's firewall treat the container.
   public static TaskFirewallPolicy policy(ContainerInfo container) {
     var exceptions = of(container);
-    return TaskFirewallPolicy.newBuilder()
+    var policy = TaskFirewallPolicy.newBuilder();
+    if (!container.getPredatesFirewallDefaults()) {
+      policy.setHostFirewall(
+          HostFirewalls.policy(exceptions.stream().map(FirewallExceptions::checked).toList()));
+    }
+    return policy
         .setAllowMetadata(exceptions.contains(FirewallExceptions.METADATA))
         .setAllowPorts(exceptions.contains(FirewallExceptions.PORTS))
         .setExceptionsRecorded(true)

@@ -70,6 +70,13 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
   /// The stand-in has this address in the lab's own network, where the nodes' routes lead.
   private static final String METADATA = "169.254.169.254";
 
+  /// Opens only the ports that the installation guide lists for an encrypted cluster.
+  private static final String HOST_FIREWALL =
+      """
+      table inet wall { chain input { type filter hook input priority 0; policy drop;
+        ct state established,related accept; iifname lo accept; meta l4proto { tcp, udp } th dport 2377 accept; }; }\
+      """;
+
   private static final String LABEL = ContainerExceptions.LABEL;
   private static final int SILENCE_MILLIS = 500;
   private static final int ANSWER_MILLIS = 10_000;
@@ -159,6 +166,11 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
     return new Namespace(namespacesOf("w1").resolve(id.strip() + ".net"));
   }
 
+  private static Namespace insideOf(String node) throws IOException {
+    return new Namespace(
+        Path.of("/proc/" + lab.node(node).daemon().orElseThrow().pid() + "/ns/net"));
+  }
+
   private static String on(String node, String... command) throws IOException {
     return Programs.run(command[0], lab.node(node).inside(command), "");
   }
@@ -171,8 +183,7 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
 
   /// The port of w1 at which m1 itself gets the service's page.
   private static int assignedPort(String service) throws Exception {
-    var node =
-        new Namespace(Path.of("/proc/" + lab.node("m1").daemon().orElseThrow().pid() + "/ns/net"));
+    var node = insideOf("m1");
     return Await.value(
         "m1 reaches " + service,
         Await.SOON,
@@ -251,6 +262,51 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
     assertThat(docker.ok("inspect", "labelled"))
         .contains("metadata,ports")
         .doesNotContain("Predates");
+  }
+
+  @Test
+  @Order(2)
+  void publishedPortsObeyTheHostFirewall() throws Exception {
+    var nodes = List.of("m1", "w1");
+    try {
+      for (var node : nodes) {
+        on(node, "nft", HOST_FIREWALL);
+      }
+      var open = get(lab.node("m1").address(), 8182, "");
+      var advice = "nft add rule inet wall input tcp dport 8182 accept";
+      Await.soon(
+          "the port is closed, and listed as such",
+          () -> {
+            assertThat(skein("route public")).contains("m1, w1 keeps port 8182/tcp closed", advice);
+            assertThat(open.test(outside)).isFalse();
+          });
+      skein("service update -d --task-firewall-allow-add host-firewall:8182 open");
+      Await.soon("the exception opens it", () -> assertThat(open.test(outside)).isTrue());
+      skein("service update -d --task-firewall-allow-rm host-firewall:8182 open");
+      Await.soon("it closes again", () -> assertThat(open.test(outside)).isFalse());
+      on("m1", advice.split(" "));
+      Await.soon(
+          "a client reaches the replica on w1 through m1",
+          () -> {
+            assertThat(open.test(outside)).isTrue();
+            assertThat(skein("route public")).contains("of w1 keeps port 8182/tcp closed");
+          });
+      assertThat(get(lab.node("w1").address(), 8182, "").test(outside)).isFalse();
+
+      var started =
+          docker.run(words("run -d --name walled -p 8183:80 ? httpd -f -h /etc", image()));
+      assertThat(started.ok().err())
+          .contains("keeps port 8183/tcp closed", "tcp dport 8183 accept");
+      var w1 = lab.node("w1").address();
+      Await.soon(
+          "it serves", () -> assertThat(page(insideOf("w1"), w1, 8183, "")).contains("HTTP/1"));
+      assertThat(page(outside, w1, 8183, "")).isEmpty();
+    } finally {
+      var _ = docker.run(words("rm -f walled"));
+      for (var node : nodes) {
+        on(node, "nft", "add table inet wall; delete table inet wall");
+      }
+    }
   }
 
   @Test

@@ -20,6 +20,7 @@ import dev.skein.proto.v1.ContainerState;
 import dev.skein.proto.v1.ContainerStats;
 import dev.skein.proto.v1.ContainerUpdate;
 import dev.skein.proto.v1.ContainerWait;
+import dev.skein.proto.v1.ContainerWarnings;
 import dev.skein.proto.v1.ContainersGrpc;
 import dev.skein.proto.v1.Event;
 import dev.skein.proto.v1.EventsRequest;
@@ -112,8 +113,13 @@ final class ContainerService extends ContainersGrpc.ContainersImplBase {
   }
 
   @Override
-  public void create(ContainerInfo request, StreamObserver<Empty> caller) {
-    perform(caller, () -> containers.oneOffs().create(request, clock.instant()));
+  public void create(ContainerInfo request, StreamObserver<ContainerWarnings> caller) {
+    BlockingCalls.answer(
+        caller,
+        () ->
+            ContainerWarnings.newBuilder()
+                .addAllWarnings(containers.oneOffs().create(request, clock.instant()))
+                .build());
   }
 
   @Override

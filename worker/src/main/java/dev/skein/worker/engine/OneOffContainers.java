@@ -175,7 +175,8 @@ final class OneOffContainers {
             + ": use up to 128 letters, digits, _ . and -");
   }
 
-  void create(ContainerInfo request, Instant now) throws IOException, RuntimeRejection {
+  /// Returns warnings for the user.
+  List<String> create(ContainerInfo request, Instant now) throws IOException, RuntimeRejection {
     checkName(request.getName());
     require(
         request.getSerializedSize() <= CONFIG_BYTES_MAX,
@@ -213,7 +214,9 @@ final class OneOffContainers {
     var completed =
         ContainerInfos.completed(
             info, access.complete(DockerRunOptions.task(info.build()), info.getImage()));
-    add(ContainerExceptions.created(completed.build(), networks.node().firewallMode()));
+    var created = ContainerExceptions.created(completed.build(), networks.node().firewallMode());
+    add(created);
+    return networks.closedPorts(created);
   }
 
   private synchronized void add(ContainerInfo container) throws IOException {

@@ -3,6 +3,7 @@ package dev.skein.worker.engine;
 import static dev.skein.common.text.InputChecks.require;
 
 import dev.skein.model.network.ContainerExceptions;
+import dev.skein.model.network.HostFirewalls;
 import dev.skein.model.network.Networks;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.NodeNetworks;
@@ -23,6 +24,8 @@ import org.jspecify.annotations.Nullable;
 
 /// Puts one-off containers into their networks. Thread-safe for different containers.
 record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNetworks node) {
+  private static final int WARNINGS_MAX = 10;
+
   /// @param network null for the node's own
   record Joined(NetworkSettings settings, StartResources.@Nullable Network network) {}
 
@@ -43,6 +46,20 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
     overlays.adopt(container.getId(), requests(container, settings).values());
     bridges.hold(container.getId(), settings);
     node.adopt(container.getId(), DockerRunOptions.ports(settings.getPortsMap()));
+  }
+
+  /// Says which of a container's ports the host's firewall keeps closed, and how to open them.
+  List<String> closedPorts(ContainerInfo container) {
+    var policy = ContainerExceptions.policy(container);
+    var host = policy.hasHostFirewall() ? policy.getHostFirewall() : null;
+    var isHost = container.getNetworkSettings().containsNetworks(Networks.HOST);
+    return DockerRunOptions.ports(container.getHostConfig().getPortBindingsMap()).stream()
+        .flatMap(port ->
+            HostFirewalls.explainClosed(node.hostFirewall(), host, port, isHost)
+                .map(why -> HostFirewalls.sentence("this node", port, why))
+                .stream())
+        .limit(WARNINGS_MAX)
+        .toList();
   }
 
   /// Makes the network of a container that is about to start. Call [#leave] if this fails.

@@ -46,6 +46,18 @@ final class ContainerExceptionsTest {
     }
   }
 
+  @Test
+  void onlyThePortsOfANewContainerObeyTheHostFirewall() {
+    var old = ContainerExceptions.upgrade(ContainerInfo.getDefaultInstance(), true);
+    var created =
+        ContainerExceptions.created(
+            labelled("ports,host-firewall:8080"), TaskFirewallMode.ON_BY_DEFAULT);
+
+    assertThat(ContainerExceptions.policy(old).hasHostFirewall()).isFalse();
+    assertThat(ContainerExceptions.policy(created).getHostFirewall().getExceptionsList())
+        .containsExactly("host-firewall:8080/tcp");
+  }
+
   private static ContainerInfo labelled(String value) {
     var container = ContainerInfo.newBuilder();
     container.getConfigBuilder().putLabels(ContainerExceptions.LABEL, value);

@@ -153,7 +153,7 @@ record ProjectFolder(ImportHosts hosts, ImportPlan plan, ImportPlan.Stack stack)
               .toList();
       if (!ports.isEmpty()) {
         notes.add(
-            "%s publishes %s on the cluster's nodes, and each node's own firewall decides who may connect"
+            "%s publishes %s on the cluster's nodes. Unlike Docker's, these ports obey each node's firewall: if it denies by default, first open those that must stay reachable, as with \"ufw allow PORT\""
                 .formatted(stack.name(), String.join(", ", ports)));
       }
     }

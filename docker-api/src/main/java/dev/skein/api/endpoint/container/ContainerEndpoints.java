@@ -144,11 +144,19 @@ public record ContainerEndpoints(
     ImageEndpoints.unpackStored(node, config.getImage());
     var id = containers.newId();
     var name = request.query("name", names.next() + "-" + id.substring(0, 4));
-    containers
-        .call()
-        .create(
-            ContainerInfo.newBuilder().setId(id).setName(slashed(name)).setConfig(config).build());
-    return CreatedContainer.newBuilder().setId(id).build();
+    var created =
+        containers
+            .call()
+            .create(
+                ContainerInfo.newBuilder()
+                    .setId(id)
+                    .setName(slashed(name))
+                    .setConfig(config)
+                    .build());
+    return CreatedContainer.newBuilder()
+        .setId(id)
+        .addAllWarnings(created.getWarningsList())
+        .build();
   }
 
   private static String slashed(String name) {

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiFunction;
 import java.util.function.Predicate;
+import java.util.function.UnaryOperator;
 
 /// A base chain of another program. Its *default* is what it does with the packets that no rule
 /// singles out: its policy, or the refusing rules at its end.
@@ -48,10 +49,21 @@ public record FilterChain(
   /// A copy in which each condition of each rule is replaced.
   public FilterChain withConditions(
       BiFunction<FilterRule, FilterCondition, FilterCondition> change) {
+    return withRules(rule -> rule.withConditions(each -> change.apply(rule, each)));
+  }
+
+  /// A copy in which each rule is replaced.
+  public FilterChain withRules(UnaryOperator<FilterRule> change) {
     var changed = new HashMap<>(chains);
-    changed.replaceAll((_, rules) ->
-        rules.stream().map(rule -> rule.withConditions(each -> change.apply(rule, each))).toList());
+    changed.replaceAll((_, rules) -> rules.stream().map(change).toList());
     return new FilterChain(family, table, name, hook, dropsByPolicy, legacy, changed);
+  }
+
+  /// A copy that has a policy in place of the refusing rules at its end.
+  public FilterChain withDefaultAsPolicy() {
+    var changed = new HashMap<>(chains);
+    changed.put(name, beforeDefault());
+    return new FilterChain(family, table, name, hook, isClosed(), legacy, changed);
   }
 
   /// Whether it sees the packets of an address family.

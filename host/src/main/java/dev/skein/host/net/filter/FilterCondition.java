@@ -21,6 +21,9 @@ public record FilterCondition(Field field, boolean negated, List<String> values)
 
   static final FilterCondition UNKNOWN = new FilterCondition(Field.UNKNOWN, false, List.of());
 
+  /// Holds for the clients outside a set that can't be read, such as an ipset.
+  static final FilterCondition OUTSIDE_SET = new FilterCondition(Field.UNKNOWN, true, List.of());
+
   private static final Map<String, String> PROTOCOLS =
       Map.of("6", "tcp", "17", "udp", "132", "sctp");
   private static final int LAST_PORT = 0xffff;
@@ -43,7 +46,7 @@ public record FilterCondition(Field field, boolean negated, List<String> values)
     OUT,
     /// A state or direction of conntrack, `dnat`, `syn`, or `local` for a packet to the host.
     TRAIT,
-    /// Anything else, such as a rate or an ipset.
+    /// Anything else, such as an ipset.
     UNKNOWN
   }
 
@@ -57,7 +60,7 @@ public record FilterCondition(Field field, boolean negated, List<String> values)
           case FAMILY, PROTOCOL, TRAIT, UNKNOWN -> _ -> true;
         };
     if (values.isEmpty() || !values.stream().allMatch(valid)) {
-      return UNKNOWN;
+      return field == Field.SOURCE && negated ? OUTSIDE_SET : UNKNOWN;
     }
     var words =
         switch (field) {
@@ -100,6 +103,11 @@ public record FilterCondition(Field field, boolean negated, List<String> values)
   /// The last port of a value.
   public static int last(String ports) {
     return Integer.parseInt(ports.substring(ports.indexOf('-') + 1));
+  }
+
+  /// Whether Skein can't interpret it.
+  public boolean isUnknown() {
+    return field == Field.UNKNOWN;
   }
 
   /// Whether it looks at the destination port.

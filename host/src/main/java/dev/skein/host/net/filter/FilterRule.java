@@ -41,7 +41,17 @@ public record FilterRule(
 
   /// Whether all its conditions are understood.
   public boolean isUnderstood() {
-    return !conditions.contains(FilterCondition.UNKNOWN);
+    return conditions.stream().noneMatch(FilterCondition::isUnknown);
+  }
+
+  /// Whether it applies only to destination ports that it lists.
+  public boolean namesPort() {
+    return conditions.stream().anyMatch(each -> each.isAboutPort() && !each.negated());
+  }
+
+  /// A copy that does something else with the same packets.
+  public FilterRule withAction(Action other) {
+    return new FilterRule(chain, handle, text, conditions, other, target, comment);
   }
 
   /// Whether the packet may meet its conditions.

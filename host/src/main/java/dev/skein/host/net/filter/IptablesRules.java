@@ -16,6 +16,10 @@ public final class IptablesRules {
 
   private static final Pattern WORD = Pattern.compile("\"(?:[^\"\\\\]++|\\\\.)*+\"|\\S+");
 
+  /// The options of rate limits that are no conditions.
+  private static final Pattern LIMIT_OPTION =
+      Pattern.compile("--((hash|conn)?limit-.*|name|mask|rsource|rdest|seconds)");
+
   private IptablesRules() {}
 
   /// Returns the rules of each chain.
@@ -109,7 +113,16 @@ public final class IptablesRules {
           case "--pol" -> FilterCondition.constant(value.equals("none") != negated);
           case "-f", "--physdev-is-bridged", "--physdev-in", "--physdev-out" ->
               FilterCondition.constant(negated);
-          default -> FilterCondition.UNKNOWN;
+          // Skein judges a client that stays below every rate limit.
+          case "--limit", "--hashlimit-upto", "--connlimit-upto", "--set" ->
+              FilterCondition.constant(!negated);
+          case "--hashlimit-above", "--connlimit-above", "--hitcount" ->
+              FilterCondition.constant(negated);
+          case "--match-set", "--source-country", "--src-cc" ->
+              negated && !value.endsWith(" dst")
+                  ? FilterCondition.OUTSIDE_SET
+                  : FilterCondition.UNKNOWN;
+          default -> LIMIT_OPTION.matcher(option).matches() ? null : FilterCondition.UNKNOWN;
         });
   }
 

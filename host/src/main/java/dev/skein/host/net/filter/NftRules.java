@@ -96,11 +96,26 @@ public final class NftRules {
       } else if (kind.equals("match") && text(body, "op").matches("==|!=|in")) {
         var negated = text(body, "op").equals("!=");
         conditions.addAll(match(member(body, "left"), negated, member(body, "right")));
+      } else if (kind.matches("limit|ct count|meter") || isMeter(kind, body)) {
+        conditions.add(belowLimit(kind, body));
       } else if (!PASSING.contains(kind)) {
         conditions.add(FilterCondition.UNKNOWN);
       }
     }
     return List.of(rule(rule, conditions, new JsonObject()));
+  }
+
+  private static boolean isMeter(String kind, JsonElement body) {
+    return kind.equals("set")
+        && member(body, "stmt").toString().matches(".*\"(limit|ct count)\".*");
+  }
+
+  /// Skein judges a client that stays below every rate limit.
+  private static FilterCondition belowLimit(String kind, JsonElement body) {
+    // The direction of a named limit is in another object.
+    return kind.equals("limit") && !body.isJsonObject()
+        ? FilterCondition.UNKNOWN
+        : FilterCondition.constant(!body.toString().contains("\"inv\":true"));
   }
 
   private static FilterRule rule(

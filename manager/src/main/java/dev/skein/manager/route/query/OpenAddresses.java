@@ -4,6 +4,7 @@ import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.route.state.Bypasses;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RouteReferences;
+import dev.skein.manager.service.state.ClosedPorts;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
@@ -57,10 +58,14 @@ public final class OpenAddresses {
     for (var port : publicPorts(service)) {
       var address = Ports.text(Ports.protocol(port), port.getPublishedPort());
       var bypassed = bypassed(service, port);
+      var remarks = new ArrayList<>(ClosedPorts.explain(state, service, port));
+      if (bypassed != null) {
+        remarks.addFirst("bypasses the guard of " + Routes.address(bypassed));
+      }
       row.setKind("port")
           .setAddress(
               port.getHostAddr().isEmpty() ? address : address + " at " + port.getHostAddr())
-          .setRemark(bypassed == null ? "" : "bypasses the guard of " + Routes.address(bypassed));
+          .setRemark(String.join("; ", remarks));
       found.add(row.build());
     }
     if (Networks.isOnHost(service.getSpec().getTaskTemplate())) {

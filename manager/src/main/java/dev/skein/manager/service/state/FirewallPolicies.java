@@ -1,6 +1,7 @@
 package dev.skein.manager.service.state;
 
 import dev.skein.model.network.FirewallExceptions;
+import dev.skein.model.network.HostFirewalls;
 import dev.skein.model.network.Ports;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Cluster;
@@ -40,7 +41,11 @@ public final class FirewallPolicies {
         .forEach(port -> targets.add(Ports.text(port.getProtocol(), port.getTargetPort())));
     protectedByRoutes(spec.getRoutesList(), revision)
         .forEach(port -> targets.add(Ports.text(Protocol.PROTOCOL_TCP, port)));
-    return TaskFirewallPolicy.newBuilder()
+    var policy = TaskFirewallPolicy.newBuilder();
+    if (areRecorded) {
+      policy.setHostFirewall(HostFirewalls.policy(spec.getTaskFirewallAllowList()));
+    }
+    return policy
         .addAllProtectedTargets(targets)
         .setExceptionsRecorded(areRecorded)
         .setAllowMetadata(spec.getTaskFirewallAllowList().contains(FirewallExceptions.METADATA))

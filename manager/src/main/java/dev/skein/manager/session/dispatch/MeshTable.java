@@ -13,11 +13,14 @@ import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.session.feed.TableHistory;
 import dev.skein.manager.session.network.LostTasks;
 import dev.skein.model.access.ApiToken;
+import dev.skein.model.network.FirewallExceptions;
+import dev.skein.model.network.HostFirewalls;
 import dev.skein.model.network.Ports;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.route.Routes;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.MeshService;
@@ -105,6 +108,12 @@ final class MeshTable {
     for (var change : commit.changes()) {
       if (change.is(Kinds.CLUSTER) || change.is(Kinds.NODE)) {
         dirty.add(Routes.API_SERVICE);
+      }
+      if (change.of(Kinds.CLUSTER) instanceof ObjectChange<Cluster>(_, var was, var is)
+          && was != null
+          && is != null
+          && FirewallExceptions.areRecorded(was) != FirewallExceptions.areRecorded(is)) {
+        dirty.addAll(services.keySet());
       }
       if (change.is(Kinds.STACK)
           || change.is(Kinds.CLUSTER)
@@ -267,6 +276,10 @@ final class MeshTable {
       formerTargets.put(revision.getVersion(), RoutePorts.formerTargets(service, revision));
     }
     mesh.setServiceName(service.getSpec().getName());
+    var firewall = HostFirewalls.policy(state.cluster(), spec);
+    if (firewall != null && mesh.getPortsCount() > 0) {
+      mesh.setHostFirewall(firewall);
+    }
     mesh.setAdvertisedOnly(OldDefaults.isFromFirstRelease(state.cluster(), service));
     if (Defaults.scalesToZero(service.getSpec()) && !service.getStopped()) {
       mesh.setHoldTime(Times.proto(Defaults.AUTOSCALE_HOLD));

@@ -127,6 +127,9 @@ record NodeReportSanitizer(ReportSanitizer intake) {
           .addAllClosedToProxy(spans(told.getFirewall().getClosedToProxyList()))
           .setForbidden(told.getFirewall().getForbidden());
     }
+    if (told.hasHostFirewall()) {
+      taken.setHostFirewall(HostFirewallSanitizer.sanitize(told.getHostFirewall()));
+    }
     if (told.hasBoot()) {
       taken.setBoot(boot(told.getBoot()));
     }

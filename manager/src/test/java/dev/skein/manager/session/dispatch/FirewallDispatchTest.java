@@ -24,9 +24,13 @@ import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.HostFirewall;
+import dev.skein.proto.v1.HostFirewallPolicy;
 import dev.skein.proto.v1.ManagerList;
+import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.NodeStats;
+import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.Service;
@@ -118,11 +122,49 @@ class FirewallDispatchTest {
         .isEqualTo(
             TaskFirewallPolicy.newBuilder()
                 .setAllowPorts(true)
+                .setHostFirewall(HostFirewallPolicy.getDefaultInstance())
                 .setExceptionsRecorded(true)
                 .build());
     assertThat(service().getSpecVersion()).isEqualTo(1);
     assertThatThrownBy(() -> update(web().addTaskFirewallAllow("all"), false))
         .hasMessageContaining("use metadata, ports or host-firewall:PORT");
+  }
+
+  @Test
+  void portsObeyTheHostFirewallOnlyOnceTheirExceptionsAreRecorded() throws Rejection {
+    setPending(true);
+    var spec = web().addTaskFirewallAllow("host-firewall:8080/tcp");
+    var port = PortConfig.newBuilder().setPublishedPort(8080).setTargetPort(80);
+    spec.getEndpointSpecBuilder().addPorts(port);
+    var published = service().toBuilder().setSpec(spec);
+    published.getEndpointBuilder().addPorts(port);
+    world.change(ChangeSets.update(published.build()).toBuilder());
+    world.heartbeat(session);
+    world.pass(DispatchWorld.PERIOD, session);
+    assertThat(sentPolicy().hasHostFirewall()).isFalse();
+    assertThat(sentMesh().hasHostFirewall()).isFalse();
+
+    setPending(false);
+    world.heartbeat(session);
+    world.pass(DispatchWorld.PERIOD, session);
+    assertThat(sentPolicy().getHostFirewall().getExceptionsList())
+        .containsExactly("host-firewall:8080/tcp")
+        .isEqualTo(sentMesh().getHostFirewall().getExceptionsList());
+  }
+
+  private MeshService sentMesh() {
+    return requireNonNull(world.sent.get(session)).stream()
+        .flatMap(message -> message.getMesh().getServicesList().stream())
+        .toList()
+        .getLast();
+  }
+
+  @Test
+  void aChainWhoseNameIsUnsafeInAShellIsDropped() {
+    var told = HostFirewall.newBuilder();
+    told.addChainsBuilder().setPlace("inet filter input; reboot");
+    var safe = told.addChainsBuilder().setPlace("inet filter input").build();
+    assertThat(HostFirewallSanitizer.sanitize(told.build()).getChainsList()).containsExactly(safe);
   }
 
   @Test

@@ -253,6 +253,23 @@ final class InputRulesAsRootTest extends FirewalledHost {
     assertThat(isOpen(OTHER_CLIENT, 5433)).isFalse();
   }
 
+  /// An upgrade records exceptions from the first description, which precedes the first repair.
+  @Test
+  void aRestartedDaemonReportsTheFirewallBeforeItServesAnything() throws IOException {
+    iptables("-P INPUT DROP");
+    database();
+    setPolicy(EXCEPTION);
+    awaitOpen(STRANGER);
+    host.networks.close();
+    host.open("db");
+
+    host.networks.readFirewall();
+
+    assertThat(host.description().getFirewall().getBypassedList())
+        .anyMatch(span -> span.getFirst() <= 5433 && 5433 <= span.getLast());
+    assertThat(isOpen(STRANGER, 5433)).as("the port keeps its previous rules").isTrue();
+  }
+
   @Test
   void anExceptionOrAMissingPolicyBypassesInputRulesButNoForwardRule() throws IOException {
     iptables("-P INPUT DROP; -A INPUT -p tcp --dport 5433 -j DROP");

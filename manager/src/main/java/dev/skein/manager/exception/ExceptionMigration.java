@@ -30,7 +30,9 @@ public final class ExceptionMigration {
 
   /// Returns the changes of the services that lack a record, or else the one that ends this step.
   /// It finds its work in the state, so it also covers a service that was created meanwhile.
-  public static Stream<Change> nextChanges(ClusterState state, Cluster cluster) {
+  ///
+  /// @param isBackup whether the state may be restored on machines with other firewalls
+  public static Stream<Change> nextChanges(ClusterState state, Cluster cluster, boolean isBackup) {
     if (!cluster.getExceptionsPending()) {
       return Stream.empty();
     }
@@ -43,7 +45,7 @@ public final class ExceptionMigration {
         needed.addAll(List.of(FirewallExceptions.METADATA, FirewallExceptions.PORTS));
       }
       kernelPorts(service)
-          .filter(port -> firewalls.findNodes(port).findAny().isPresent())
+          .filter(port -> isBackup || firewalls.findNodes(port).findAny().isPresent())
           .forEach(port -> needed.add(ServiceExceptions.forPort(port)));
       var recorded = record(state, service, needed);
       if (!recorded.equals(service)) {

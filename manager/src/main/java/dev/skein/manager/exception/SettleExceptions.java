@@ -68,7 +68,7 @@ public record SettleExceptions(SettleExceptionsRequest request, boolean isContin
     if (!FirewallExceptions.areRecorded(state.clusterOrEmpty())) {
       throw Rejection.precondition(
           "the upgrade has not recorded the exceptions yet: repeat the command when all managers"
-              + " are upgraded and \"skein swarm upgrade\" has ended");
+              + " are upgraded, and \"skein swarm upgrade\" and running deployments have ended");
     }
     var settlements = new ArrayList<ServiceSettlement>();
     for (var service : findServices(state)) {

@@ -45,6 +45,11 @@ public final class Migration {
 
   /// Returns the changes of the next change set, or none if the state has the level.
   public static List<Change> nextChanges(ClusterState state, int targetLevel, Instant now) {
+    return nextChanges(state, targetLevel, false, now);
+  }
+
+  private static List<Change> nextChanges(
+      ClusterState state, int targetLevel, boolean isBackup, Instant now) {
     var cluster = state.cluster();
     if (cluster == null) {
       return List.of();
@@ -57,7 +62,7 @@ public final class Migration {
             () -> MissingCodes.fill(state),
             () -> recordOwners(state, cluster),
             () -> recordOldDefaults(state, cluster),
-            () -> ExceptionMigration.nextChanges(state, cluster))
+            () -> ExceptionMigration.nextChanges(state, cluster, isBackup))
         .map(step -> oneSet(step.get()))
         .filter(changes -> !changes.isEmpty())
         .findFirst()
@@ -68,7 +73,7 @@ public final class Migration {
   public static ClusterState toCurrentLevel(ClusterState old, Instant now) throws IOException {
     var state = old;
     while (true) {
-      var changes = nextChanges(state, FeatureLevels.PROGRAM, now);
+      var changes = nextChanges(state, FeatureLevels.PROGRAM, true, now);
       if (changes.isEmpty()) {
         return state;
       }

@@ -6,12 +6,16 @@ import dev.skein.common.time.Wait;
 import dev.skein.manager.leader.LeaderRoutine;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.OlderReleaseException;
+import dev.skein.model.network.FirewallExceptions;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.DeploymentState;
+import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.UpgradeState;
 import dev.skein.proto.v1.UpgradeStepState;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Fixtures;
 import dev.skein.state.InMemoryStore;
+import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
@@ -115,6 +119,28 @@ class MigrationRoutineTest {
     store.commit(Fixtures.set(ChangeSets.update(raised.build())));
 
     await("the last step", () -> !store.state().cluster().hasFormerDefaultsUntil());
+  }
+
+  @Test
+  void aServiceThatARunningDeploymentCreatesLaterGetsItsExceptions() {
+    lead(cluster(13), 13, LONG);
+    var stack = Stack.newBuilder().setId("s");
+    stack.getSpecBuilder().setName("shop");
+    stack.addRevisionsBuilder().setNumber(1).setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYING);
+    var raised = FeatureLevels.raise(store.state().cluster(), FeatureLevels.PROGRAM);
+    store.commit(Fixtures.set(ChangeSets.create(Kinds.STACK, stack.build()), ChangeSets.update(raised.build())));
+    Wait.Condition<RuntimeException> isRecorded =
+        () -> FirewallExceptions.areRecorded(store.state().cluster());
+    assertThat(Wait.upTo(Duration.ofMillis(500)).until(isRecorded)).isFalse();
+
+    var service = Fixtures.service("web", "shop_web").toBuilder();
+    service.getSpecBuilder().getTaskTemplateBuilder().setRuntime("container");
+    var done = store.state().objects(Kinds.STACK).get("s").toBuilder();
+    done.getRevisionsBuilder(0).setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYED);
+    store.commit(Fixtures.set(ChangeSets.create(service.build()), ChangeSets.update(Kinds.STACK, done.build())));
+
+    await("the exceptions", isRecorded);
+    assertThat(store.state().service("web").getUnconfirmedExceptionsList()).contains("metadata");
   }
 
   private static Cluster.Builder cluster(int level) {

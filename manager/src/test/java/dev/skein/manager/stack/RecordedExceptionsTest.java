@@ -166,6 +166,16 @@ class RecordedExceptionsTest extends ReviewedStack {
   }
 
   @Test
+  void aRestoreKeepsPortsOpenOnMachinesThatTheBackupDoesNotKnow() throws Exception {
+    deployed();
+
+    var restored = Migration.toCurrentLevel(world.state(), world.now());
+
+    assertThat(restored.service(service("web").getId()).getUnconfirmedExceptionsList())
+        .contains(PORT);
+  }
+
+  @Test
   void aPortThatItsNodeChoosesIsRecordedByItsTarget() throws Rejection {
     closeInFirewall(1_024, 65_535);
     var port = spec("web").getEndpointSpecBuilder().getPortsBuilder(0);

@@ -260,6 +260,26 @@ class DefaultEncryptionTest {
     assertHeldBack(TUNNEL_PHASE_OFF, reason);
   }
 
+  /// After a restore or a crash, the task may still pull its image when the nodes are prepared.
+  @ParameterizedTest
+  @CsvSource({
+    "'', host, port 80/tcp of service web",
+    "spec { api { port: 7443 } }, bridge, Prometheus"
+  })
+  void aPortStaysOpenWhileNoTaskReportsIt(String cluster, String network, String reason)
+      throws Exception {
+    upgrade(cluster);
+    var spec = World.replicated("web", 1);
+    spec.getEndpointSpecBuilder().addPortsBuilder().setPublishedPort(8080).setTargetPort(80);
+    var task = spec.getTaskTemplateBuilder().setRuntime("container");
+    task.getContainerSpecBuilder().setImage("app");
+    task.addNetworksBuilder().setTarget(network);
+    world.create(spec).settle();
+    report("n1", prepared());
+    report("n2", prepared());
+    assertHeldBack(TUNNEL_PHASE_OFF, reason);
+  }
+
   @Test
   void anotherProgramKeepsItsTraffic() throws Exception {
     upgrade("");

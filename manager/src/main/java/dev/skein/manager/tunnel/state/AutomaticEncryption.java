@@ -6,9 +6,11 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
 import dev.skein.model.node.NodePorts;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.tunnel.Tunnels;
 import dev.skein.model.volume.Mounts;
@@ -147,9 +149,12 @@ public final class AutomaticEncryption {
         isDiscoverable
             && service.getEndpoint().getPortsCount() > 0
             && service.getEndpoint().getVirtualIpsCount() == 0;
-    return state.tasksOfService(service.getId()).stream()
-        .filter(task -> !TaskStates.isTerminal(task.getStatus().getState()))
-        .flatMap(task -> task.getStatus().getPortsList().stream())
+    var reported =
+        state.tasksOfService(service.getId()).stream()
+            .filter(task -> !TaskStates.isTerminal(task.getStatus().getState()))
+            .flatMap(task -> task.getStatus().getPortsList().stream())
+            .toList();
+    return (reported.isEmpty() ? expectedPorts(service) : reported.stream())
         .filter(port -> !ServicePorts.isHostMode(port) && port.getHostAddr().isEmpty())
         .filter(port -> isListed || hasKeptItsNumber(port))
         .map(port ->
@@ -158,6 +163,16 @@ public final class AutomaticEncryption {
                     .formatted(Ports.text(port.getProtocol(), port.getPublishedPort()), name)
                 : "a Prometheus outside the cluster could no longer scrape the tasks of service "
                     + name);
+  }
+
+  /// Returns the ports that the next task would report, with 0 for a number that its node assigns.
+  private static Stream<PortConfig> expectedPorts(Service service) {
+    var task = service.getSpec().getTaskTemplate();
+    var keepsNumbers = RuntimeKind.of(task).hasImage() && Networks.isOnHost(task);
+    return service.getSpec().getEndpointSpec().getPortsList().stream()
+        .map(ServicePorts::forTask)
+        .map(port ->
+            port.toBuilder().setPublishedPort(keepsNumbers ? port.getTargetPort() : 0).build());
   }
 
   private static boolean hasKeptItsNumber(PortConfig port) {

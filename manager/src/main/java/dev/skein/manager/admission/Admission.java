@@ -161,7 +161,9 @@ public final class Admission {
     var reviewed =
         bringsSpec
             ? ChangeReview.needingConsent(state, after, Map.of(), List.of())
-            : ChangeReview.of(state, after);
+            : mutation instanceof Mutation.UpdateCluster
+                ? ChangeReview.ofSettings(state, after)
+                : ChangeReview.of(state, after);
     var warnings = new ArrayList<>(admitted.warnings());
     warnings.addAll(Losses.texts(reviewed));
     var losses = new ArrayList<>(admitted.losses());

@@ -1,16 +1,44 @@
 package dev.skein.manager.review;
 
+import dev.skein.common.text.UserText;
 import dev.skein.manager.route.state.Bypass;
 import dev.skein.manager.route.state.Bypasses;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
+import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ClusterState;
 import java.util.List;
 
 /// Finds the bypasses that a change adds. One that the service had before has been accepted, or is
 /// listed as unconfirmed. Pure.
 final class BypassLosses {
+  private static final int NAMES_MAX = 5;
+
   private BypassLosses() {}
+
+  /// Finds the bypasses that new cluster settings open: only encryption closes the ports of tasks
+  /// on the host network.
+  static List<Loss> ofSettings(ClusterState before, ClusterState after) {
+    var names =
+        after.services().values().stream()
+            .filter(service -> !service.getPendingDelete())
+            .map(Service::getSpec)
+            .filter(spec -> Bypasses.of(after, spec).size() > Bypasses.of(before, spec).size())
+            .map(ServiceSpec::getName)
+            .sorted()
+            .toList();
+    return names.isEmpty()
+        ? List.of()
+        : List.of(
+            Losses.of(
+                LossType.LOSS_TYPE_BYPASS,
+                "",
+                "without encryption, the host network lets clients bypass the access control of %s"
+                    + " (first close the tasks' ports in the host firewall, or use containers on"
+                    + " another network)",
+                UserText.some(names, NAMES_MAX)));
+  }
 
   static List<Loss> of(ClusterState before, ClusterState after, ChangedService changed) {
     if (changed.is().getPendingDelete()) {

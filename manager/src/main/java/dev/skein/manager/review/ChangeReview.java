@@ -24,6 +24,13 @@ public final class ChangeReview {
     return Losses.advisory(needingConsent(before, after, Map.of(), List.of()));
   }
 
+  /// Compares the states around new cluster settings. Only a bypass needs consent.
+  public static List<Loss> ofSettings(ClusterState before, ClusterState after) {
+    var losses = new ArrayList<>(of(before, after));
+    losses.addAll(requireConsent(before, BypassLosses.ofSettings(before, after)));
+    return losses;
+  }
+
   /// Compares the states around new specs from a user, and marks the losses that need consent.
   ///
   /// @param dependencies the names of the services that each service waits for

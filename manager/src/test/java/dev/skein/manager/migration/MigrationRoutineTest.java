@@ -128,7 +128,9 @@ class MigrationRoutineTest {
     stack.getSpecBuilder().setName("shop");
     stack.addRevisionsBuilder().setNumber(1).setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYING);
     var raised = FeatureLevels.raise(store.state().cluster(), FeatureLevels.PROGRAM);
-    store.commit(Fixtures.set(ChangeSets.create(Kinds.STACK, stack.build()), ChangeSets.update(raised.build())));
+    store.commit(
+        Fixtures.set(
+            ChangeSets.create(Kinds.STACK, stack.build()), ChangeSets.update(raised.build())));
     Wait.Condition<RuntimeException> isRecorded =
         () -> FirewallExceptions.areRecorded(store.state().cluster());
     assertThat(Wait.upTo(Duration.ofMillis(500)).until(isRecorded)).isFalse();
@@ -137,7 +139,9 @@ class MigrationRoutineTest {
     service.getSpecBuilder().getTaskTemplateBuilder().setRuntime("container");
     var done = store.state().objects(Kinds.STACK).get("s").toBuilder();
     done.getRevisionsBuilder(0).setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYED);
-    store.commit(Fixtures.set(ChangeSets.create(service.build()), ChangeSets.update(Kinds.STACK, done.build())));
+    store.commit(
+        Fixtures.set(
+            ChangeSets.create(service.build()), ChangeSets.update(Kinds.STACK, done.build())));
 
     await("the exceptions", isRecorded);
     assertThat(store.state().service("web").getUnconfirmedExceptionsList()).contains("metadata");

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.TextFormat;
 import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.route.query.OpenAddresses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.tunnel.Tunnels;
@@ -13,6 +14,7 @@ import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TunnelPhase;
+import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.state.ChangeSets;
 import java.util.List;
 import java.util.Set;
@@ -150,6 +152,15 @@ class BypassConsentTest extends ReviewedStack {
           });
     }
     assertThat(ofDeployment()).isEmpty();
+
+    deployed();
+    var update = UpdateClusterRequest.newBuilder().setSpec(cluster.getSpec());
+    assertThat(review(new Mutation.UpdateCluster(update.build(), world.now())).losses()).isEmpty();
+    update.getSpecBuilder().getTunnelBuilder().setEnabled(false);
+    assertThat(bypasses(review(new Mutation.UpdateCluster(update.build(), world.now())).losses()))
+        .singleElement()
+        .asString()
+        .contains("without encryption", "access control of web");
   }
 
   @Test

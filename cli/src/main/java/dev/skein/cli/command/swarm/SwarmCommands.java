@@ -432,7 +432,8 @@ public final class SwarmCommands {
                 "end-copy",
                 "Make a restored copy the real swarm, and start its services; the original must be"
                     + " gone"),
-            SwarmUnlockCommands.AUTOLOCK)
+            SwarmUnlockCommands.AUTOLOCK,
+            Confirmation.ACCEPT_LOSSES)
         .flags(ClusterBackupFlags.all())
         .flags(ClusterLogFlags.all())
         .flags(ClusterSignOnFlags.all())

@@ -68,7 +68,7 @@ abstract class AccessMatrixStory extends ContainerLabStory {
       image by tag       | OWNER  | CREATE news-web:1                                   |
       image by digest    | OWNER  | CREATE IMAGE@DIGEST                                 |
       image's tag        | OWNER  | image load -q -i FILES/news-web-2.tar               |
-      removed stack's volume | ADMIN | CREATE --mount src=news_x_data,dst=/d IMAGE      |
+      removed stack's volume | ADMIN | CREATE --accept-losses deployer-access --mount src=news_x_data,dst=/d IMAGE |
       removed stack's files  | ADMIN | cp volume:news_x_data:/marker -                  | marker-volume
       removed stack's image  | ADMIN | CREATE news-x-web:1                              |
       node's files       | ADMIN  | CREATE --mount type=bind,src=FILES,dst=/d IMAGE     |

@@ -133,17 +133,24 @@ public final class PortReservations {
     sightings.keySet().retainAll(new HashSet<>(all));
     var involved =
         all.stream().filter(each -> conflicts.stream().anyMatch(it -> it.involves(each))).toList();
-    var unseen = involved.stream().filter(each -> !sightings.containsKey(each)).toList();
+    var unseen = involved.stream().filter(this::needsSearch).toList();
     var now = nanoTime.getAsLong();
     try {
       var owners = unseen.isEmpty() ? Map.<Listener, SocketOwner>of() : SocketOwner.of(unseen);
       for (var each : unseen) {
-        sightings.put(each, new Sighting(owners.getOrDefault(each, SocketOwner.UNKNOWN), now));
+        var sighting = new Sighting(owners.getOrDefault(each, SocketOwner.UNKNOWN), now);
+        sightings.merge(each, sighting, (old, _) -> new Sighting(sighting.owner, old.firstNanos));
       }
     } catch (IOException e) {
       LOG.warn("the processes can't be listed", e);
     }
     return involved.stream().filter(each -> isOtherServer(each, now)).toList();
+  }
+
+  /// A search can miss a socket that is passing from one process to another.
+  private boolean needsSearch(Listener listener) {
+    var seen = sightings.get(listener);
+    return seen == null || seen.owner == SocketOwner.UNKNOWN;
   }
 
   private boolean isOtherServer(Listener listener, long nowNanos) {

@@ -15,7 +15,7 @@ enum SocketOwner {
   /// A daemon, HTTP proxy or task of any node on this machine.
   SKEIN,
   OTHER_PROGRAM,
-  /// The kernel, a process that is exiting, or one that this daemon may not inspect.
+  /// The kernel, a process that is starting or exiting, or one that this daemon may not inspect.
   UNKNOWN;
 
   /// The kernel's default limit for one process. A busy proxy may get a socket at any descriptor.
@@ -26,6 +26,9 @@ enum SocketOwner {
   private static final Set<String> MAIN_CLASSES =
       Set.of("dev.skein.cli.Main", "dev.skein.ingress.process.ProxyMain");
 
+  /// Each child of a JVM begins as this program, with copies of all of the JVM's sockets.
+  private static final String SPAWN_HELPER = "/jspawnhelper";
+
   /// Searches the descriptors of all processes. Leaves out the sockets whose owner is unknown.
   static Map<Listener, SocketOwner> of(List<Listener> listeners) throws IOException {
     var owners = new HashMap<Listener, SocketOwner>();
@@ -33,7 +36,10 @@ enum SocketOwner {
       var held = ListeningSockets.heldBy(process.pid(), listeners, DESCRIPTORS_MAX);
       var owner = held.isEmpty() ? UNKNOWN : ofProcess(process.pid());
       if (owner != UNKNOWN) {
-        held.forEach(each -> owners.merge(each, owner, (one, two) -> one == SKEIN ? one : two));
+        // A child that has just started its program has closed the sockets that it inherited.
+        var kept =
+            owner == SKEIN ? held : ListeningSockets.heldBy(process.pid(), held, DESCRIPTORS_MAX);
+        kept.forEach(each -> owners.merge(each, owner, (one, two) -> one == SKEIN ? one : two));
       }
     }
     if (!canInspectAllProcesses()) {
@@ -61,6 +67,8 @@ enum SocketOwner {
     if (isTask || arguments.stream().anyMatch(MAIN_CLASSES::contains)) {
       return SKEIN;
     }
-    return arguments.isEmpty() ? UNKNOWN : OTHER_PROGRAM;
+    return arguments.isEmpty() || arguments.getFirst().endsWith(SPAWN_HELPER)
+        ? UNKNOWN
+        : OTHER_PROGRAM;
   }
 }

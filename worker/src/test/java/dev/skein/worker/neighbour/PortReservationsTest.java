@@ -153,6 +153,43 @@ final class PortReservationsTest {
     }
   }
 
+  /// Each child of the daemon has copies of its sockets until the child's program starts.
+  @Test
+  void aChildThatTheJvmIsStartingReservesNothing() throws Exception {
+    var process = listen("$0 = '/jdk/lib/jspawnhelper'; " + LISTEN);
+    try {
+      var port = Integer.parseInt(process.inputReader().readLine());
+
+      assertThat(open().reserve(new Conflict(PROTOCOL_TCP, port, Set.of(ADDRESS)))).isNull();
+    } finally {
+      process.destroyForcibly().waitFor();
+    }
+  }
+
+  @Test
+  void aSocketWithoutAnOwnerIsNotReservedOnceSkeinHoldsIt() throws Exception {
+    var becomesProxy = "; $0 = 'dev.skein.ingress.process.ProxyMain'; print qq(\\n); <STDIN>";
+    var process = listen("$0 = '/jdk/lib/jspawnhelper'; " + LISTEN + becomesProxy);
+    try {
+      var port = Integer.parseInt(process.inputReader().readLine());
+      var conflict = new Conflict(PROTOCOL_TCP, port, Set.of(ADDRESS));
+      var reservations = open();
+      reservations.reserve(List.of(conflict));
+
+      process.outputWriter().append('\n').flush();
+      assertThat(process.inputReader().readLine()).isEmpty();
+      nowNanos += PortReservations.UNKNOWN_OWNER_DELAY.toNanos();
+
+      assertThat(reservations.reserve(conflict)).isNull();
+    } finally {
+      process.destroyForcibly().waitFor();
+    }
+  }
+
+  private static Process listen(String script) throws IOException {
+    return new ProcessBuilder("perl", "-MIO::Socket::INET", "-e", script).start();
+  }
+
   @Test
   void aReservationThatCouldNotBeSavedHoldsAndIsSavedLater() throws IOException {
     var file = directory.resolve("missing/ports");

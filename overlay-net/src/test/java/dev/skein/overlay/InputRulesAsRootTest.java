@@ -287,6 +287,27 @@ final class InputRulesAsRootTest extends FirewalledHost {
     awaitOpen(STRANGER);
   }
 
+  /// Under 0.9.0, clients on the other interfaces and addresses have reached the port too.
+  @ParameterizedTest
+  @CsvSource({
+    "-P INPUT DROP; -A INPUT -p tcp --dport 5433 -j ACCEPT, false",
+    "-P INPUT DROP; -A INPUT -i eth0 -p tcp --dport 5433 -j ACCEPT, true",
+    "-P INPUT DROP; -A INPUT -d NODE -p tcp --dport 5433 -j ACCEPT, true",
+    "-A INPUT -i vpn+ -j DROP, true",
+    "-A INPUT -i vpn+ -p tcp --dport 22 -j DROP, false"
+  })
+  void anUpgradeLearnsOfAPortThatIsOpenOnlyToTheInternet(String rules, boolean needsException)
+      throws IOException {
+    iptables(rules.replace("NODE", host.address()));
+
+    assertThat(explanation(PORT)).isEmpty();
+    var isReported =
+        host.description().getFirewall().getBypassedList().stream()
+            .filter(span -> span.getProtocol().equals("tcp"))
+            .anyMatch(span -> span.getFirst() <= 5433 && 5433 <= span.getLast());
+    assertThat(isReported).isEqualTo(needsException);
+  }
+
   @ParameterizedTest
   @CsvSource({
     "FIREWALL_BYPASS_NEVER, INPUT, true, false",

@@ -16,10 +16,18 @@ record FirewallReport(FirewallVerdicts verdicts) {
 
   NodeFirewall.Builder build() {
     var report = NodeFirewall.newBuilder();
+    // A port that is open to the internet may be closed to a private network that uses it.
+    var others = verdicts.forOtherClients().stream().map(FirewallReport::new).toList();
     for (var protocol : FirewallVerdicts.PROTOCOLS) {
       // Any published port may have a target that an unreadable rule guards.
       var all = !spans(protocol, target -> isUnreadable(protocol, UNNAMED, target)).isEmpty();
-      report.addAllBypassed(spans(protocol, port -> all || bypasses(protocol, port, UNNAMED)));
+      report.addAllBypassed(
+          spans(
+              protocol,
+              port ->
+                  all
+                      || bypasses(protocol, port, UNNAMED)
+                      || others.stream().anyMatch(other -> other.closesByInput(protocol, port))));
       report.addAllClosedToProxy(spans(protocol, port -> isClosedByInput(protocol, port, false)));
       if (bypasses(protocol, UNNAMED, UNNAMED)) {
         report.addAllDecidedTargets(spans(protocol, port -> !bypasses(protocol, UNNAMED, port)));
@@ -48,6 +56,11 @@ record FirewallReport(FirewallVerdicts verdicts) {
     return forward.contains(Verdict.VERDICT_UNREADABLE)
         || (forward.contains(Verdict.VERDICT_DEFAULT) && !allowed)
         || isClosedByInput(protocol, published, allowed);
+  }
+
+  private boolean closesByInput(String protocol, int published) {
+    var forward = verdicts.verdicts(true, protocol, published, UNNAMED);
+    return isClosedByInput(protocol, published, forward.contains(Verdict.VERDICT_ALLOWED));
   }
 
   private boolean isUnreadable(String protocol, int published, int target) {

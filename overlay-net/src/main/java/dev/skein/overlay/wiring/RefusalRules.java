@@ -40,7 +40,7 @@ final class RefusalRules {
   private static final int DEPTH_MAX = 12;
 
   private static final int JUMPS_MAX = 2_000;
-  private static final List<String> OWN_LINKS =
+  static final List<String> OWN_LINKS =
       List.of("lo", HostNftRules.MESH_TUNNEL, Uplinks.PREFIX + "*", Tunnels.LINK_PREFIX + "*");
 
   private final Map<String, Chain> chains = new HashMap<>();

@@ -294,13 +294,13 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
       assertThat(get(lab.node("w1").address(), 8182, "").test(outside)).isFalse();
 
       var started =
-          docker.run(words("run -d --name walled -p 8183:80 ? httpd -f -h /etc", image()));
+          docker.run(words("run -d --name walled -p 8199:80 ? httpd -f -h /etc", image()));
       assertThat(started.ok().err())
-          .contains("keeps port 8183/tcp closed", "tcp dport 8183 accept");
+          .contains("keeps port 8199/tcp closed", "tcp dport 8199 accept");
       var w1 = lab.node("w1").address();
       Await.soon(
-          "it serves", () -> assertThat(page(insideOf("w1"), w1, 8183, "")).contains("HTTP/1"));
-      assertThat(page(outside, w1, 8183, "")).isEmpty();
+          "it serves", () -> assertThat(page(insideOf("w1"), w1, 8199, "")).contains("HTTP/1"));
+      assertThat(page(outside, w1, 8199, "")).isEmpty();
     } finally {
       var _ = docker.run(words("rm -f walled"));
       for (var node : nodes) {

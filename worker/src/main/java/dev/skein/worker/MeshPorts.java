@@ -4,8 +4,10 @@ import dev.skein.ingress.EndpointTable;
 import dev.skein.ingress.PortKey;
 import dev.skein.model.network.HostFirewalls;
 import dev.skein.model.network.Ports;
+import dev.skein.model.node.NodePorts;
 import dev.skein.overlay.wiring.OpenPort;
 import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.NodePort;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PublishMode;
 import java.net.InetAddress;
@@ -21,9 +23,14 @@ final class MeshPorts {
   private MeshPorts() {}
 
   /// @param services tell the target ports, which the table has only while there are replicas
-  /// @param unserved the ports that other programs have
+  /// @param unserved the ports that could not be bound
+  /// @param reserved these lead to other programs, whose clients Skein must not filter
   static List<OpenPort> of(
-      EndpointTable table, List<MeshService> services, Set<PortKey> unserved, InetAddress self) {
+      EndpointTable table,
+      List<MeshService> services,
+      Set<PortKey> unserved,
+      List<NodePort> reserved,
+      InetAddress self) {
     var configs = new HashMap<List<Object>, Published>();
     for (var service : services) {
       var policy = service.hasHostFirewall() ? service.getHostFirewall() : null;
@@ -43,7 +50,8 @@ final class MeshPorts {
       var config =
           configs.getOrDefault(
               List.of(port.serviceId(), port.key()), new Published(number, false, Set.of()));
-      if (!port.serviceId().isEmpty() && !unserved.contains(port.key())) {
+      var isReserved = NodePorts.find(reserved, port.protocol(), number, port.addresses()) != null;
+      if (!port.serviceId().isEmpty() && !unserved.contains(port.key()) && !isReserved) {
         open.add(
             new OpenPort(
                 protocol,

@@ -6,6 +6,7 @@ import dev.skein.ingress.IngressMesh;
 import dev.skein.ingress.MeshStatus;
 import dev.skein.ingress.PortKey;
 import dev.skein.metrics.Metrics;
+import dev.skein.model.node.NodePorts;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.overlay.tunnel.Tunnel;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -22,6 +23,7 @@ import dev.skein.worker.route.RouteProber;
 import dev.skein.worker.stats.UsageMetrics;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -131,9 +133,13 @@ final class NodeIngress {
 
   /// Makes the firewall's refusals hold before a port opens.
   private synchronized void guard(EndpointTable table) {
+    guard(table, mesh.status().failed().keySet());
+  }
+
+  private synchronized void guard(EndpointTable table, Set<PortKey> failed) {
     if (!closed) {
       guarded = table;
-      networks.guardMesh(MeshPorts.of(table, services, mesh.status().failed().keySet(), address));
+      networks.guardMesh(MeshPorts.of(table, services, failed, reserved, address));
     }
   }
 
@@ -191,11 +197,21 @@ final class NodeIngress {
   }
 
   /// See [IngressMesh#reserve].
-  void reserve(List<NodePort> ports) {
-    if (!ports.equals(reserved)) {
-      reserved = ports;
-      mesh.reserve(ports);
+  synchronized void reserve(List<NodePort> ports) {
+    if (ports.equals(reserved)) {
+      return;
     }
+    var before = reserved;
+    reserved = ports;
+    if (guarded != null) {
+      // A released port counts as failed until it opens, and needs the firewall's rules first.
+      var failed = new HashSet<>(mesh.status().failed().keySet());
+      failed.removeIf(
+          port -> NodePorts.find(before, port.protocol(), port.port(), Set.of()) != null);
+      guard(guarded, failed);
+    }
+    mesh.reserve(ports);
+    guardAgain();
   }
 
   /// See [IngressMesh#onBindFailure].

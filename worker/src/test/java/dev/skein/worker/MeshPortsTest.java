@@ -8,6 +8,7 @@ import dev.skein.ingress.PublishedPort;
 import dev.skein.model.network.HostFirewalls;
 import dev.skein.overlay.wiring.OpenPort;
 import dev.skein.proto.v1.MeshService;
+import dev.skein.proto.v1.NodePort;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Protocol;
 import dev.skein.proto.v1.PublishMode;
@@ -24,13 +25,14 @@ class MeshPortsTest {
           .setServiceId("web")
           .addPorts(PortConfig.newBuilder().setPublishedPort(8080).setTargetPort(80));
 
-  private List<OpenPort> ports(List<MeshService> services) {
+  private List<OpenPort> ports(List<MeshService> services, NodePort... reserved) {
     var config = service.getPorts(0);
     var endpoints = Endpoint.behind(service.build(), config);
     var port =
         new PublishedPort(
             "web", 8080, Protocol.PROTOCOL_TCP, endpoints, null, config.getOptions(), Set.of());
-    return MeshPorts.of(new EndpointTable(List.of(port), List.of()), services, Set.of(), SELF);
+    return MeshPorts.of(
+        new EndpointTable(List.of(port), List.of()), services, Set.of(), List.of(reserved), SELF);
   }
 
   @Test
@@ -39,6 +41,16 @@ class MeshPortsTest {
     assertThat(ports(List.of())).map(OpenPort::isExcepted).containsExactly(false);
     service.setHostFirewall(HostFirewalls.policy(List.of()));
     assertThat(ports(List.of(service.build()))).map(OpenPort::isExcepted).containsExactly(false);
+  }
+
+  /// The copied input rules would also drop the clients of a port that Docker publishes.
+  @Test
+  void aPortThatIsReservedForAnotherProgramIsNotFiltered() {
+    var services = List.of(service.setHostFirewall(HostFirewalls.policy(List.of())).build());
+    var reserved = NodePort.newBuilder().setPort(8080);
+
+    assertThat(ports(services, reserved.setProtocol("udp").build())).hasSize(1);
+    assertThat(ports(services, reserved.setProtocol("tcp").build())).isEmpty();
   }
 
   @Test

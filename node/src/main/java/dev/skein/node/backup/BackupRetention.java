@@ -3,6 +3,7 @@ package dev.skein.node.backup;
 import dev.skein.common.text.LetterCase;
 import dev.skein.manager.backup.RepositoryWriter.Kind;
 import dev.skein.worker.volume.restic.ClusterBackupSnapshots.SavedImage;
+import dev.skein.worker.volume.restic.ClusterBackupSnapshots.Seal;
 import dev.skein.worker.volume.restic.ClusterBackupSnapshots.State;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -32,8 +33,8 @@ final class BackupRetention {
   }
 
   /// The ids of the snapshots that a new backup makes needless. Other swarms, also the one that
-  /// this was restored from, and backups by hand lose none. Neither do the backups from before
-  /// sealing, which also don't count: what happens to them is the user's decision.
+  /// this was restored from, and backups by hand lose none. Those that [#isSpared] neither go nor
+  /// count.
   ///
   /// @param latest stays even if a wrong clock gave others a later time
   /// @param states of all swarms, the newest first
@@ -48,7 +49,7 @@ final class BackupRetention {
       if (state.equals(latest) || !series(state).equals(series(latest))) {
         continue;
       }
-      if (latest.seal().isSealed() && state.seal().isKept()) {
+      if (isSpared(state.seal(), latest.seal())) {
         used.addAll(state.images());
         continue;
       }
@@ -65,5 +66,15 @@ final class BackupRetention {
     }
     images.stream().filter(image -> !used.contains(image.key())).forEach(i -> expired.add(i.id()));
     return expired;
+  }
+
+  /// The user decides about the backups that workers can open, and those from before sealing. A
+  /// backup with another password awaits resealing, and would otherwise count twice with its copy.
+  private static boolean isSpared(Seal seal, Seal latest) {
+    return latest.isSealed()
+        && (seal.isKept()
+            || seal.isExposed()
+            || latest.isExposed()
+            || !seal.id().equals(latest.id()));
   }
 }

@@ -118,7 +118,8 @@ public final class RepositoryBackup {
             .filter(each -> each.created().equals(made.created()))
             .findFirst()
             .orElseThrow(() -> new IOException("the new snapshot is not in the repository's list"));
-    if (kind != Kind.MANUAL) {
+    // Resealing would start again if a copy vanished before it is verified.
+    if (kind != Kind.MANUAL && !repository.getKeyring().getResealing()) {
       var keep = Defaults.backupsKept(Objects.requireNonNull(backup.state().cluster()));
       forget(
           snapshots,

@@ -97,22 +97,27 @@ public final class RepositoryRestore implements AutoCloseable {
         contents.addMissingImages(StoredImages.name(image));
       }
     }
-    describeVolumes(backup.state(), chosen.repository(), contents.setState(backup.info()));
+    var settings = current == null ? backup.state() : current;
+    describeVolumes(
+        backup.state(), settings, chosen.repository(), contents.setState(backup.info()));
     progress.accept(BackupProgress.newBuilder().setContents(contents).build());
     return backup;
   }
 
   /// The swarm's other repositories may have been lost with it.
-  private void describeVolumes(ClusterState state, String own, BackupContents.Builder contents)
+  ///
+  /// @param settings has the repositories, which the user may have fixed since the first attempt
+  private void describeVolumes(
+      ClusterState state, ClusterState settings, String own, BackupContents.Builder contents)
       throws IOException, InterruptedException {
     var found = new ArrayList<>(snapshots.volumes());
     var others = new ArrayList<VolumeSnapshot>();
     for (var name :
-        BackupRepositories.names(state).stream().filter(it -> !it.equals(own)).toList()) {
+        BackupRepositories.names(settings).stream().filter(it -> !it.equals(own)).toList()) {
       say("opening the repository " + name);
       try (var other =
           new ClusterBackupSnapshots(files.resticCache(), SystemClock.WALL, this::say)) {
-        other.open(RepositoryCredentials.of(state, name), false);
+        other.open(RepositoryCredentials.of(settings, name), false);
         other.volumes().forEach(each -> others.add(each.toBuilder().setRepository(name).build()));
       } catch (IOException | Rejection e) {
         contents.setOnlyRepository(own);

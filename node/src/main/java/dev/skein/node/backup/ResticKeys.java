@@ -60,10 +60,17 @@ public record ResticKeys(Path cache) implements RepositoryKeys {
         keyring.setWorkerKeyId(keyId(asWorker));
       }
       var states = snapshots.states();
-      if (revealsPassword(snapshots, states, password, StateSeals.id(derived))) {
+      var sealId = StateSeals.id(derived);
+      if (revealsPassword(snapshots, states, password, sealId)) {
         keyring.setExposedPassword(password);
       }
-      var exposed = states.stream().filter(each -> isOwn(state, each) && each.seal().isExposed());
+      // The tags of a snapshot don't show an exposure that came later.
+      var isExposed = RepositoryPasswords.isSame(keyring.getExposedPassword(), password);
+      var exposed =
+          states.stream()
+              .filter(each -> isOwn(state, each))
+              .map(State::seal)
+              .filter(seal -> seal.isExposed() || (isExposed && seal.id().equals(sealId)));
       keyring.setExposedSnapshots((int) exposed.count());
       return repository.toBuilder().setResticId(id).setKeyring(keyring).build();
     }

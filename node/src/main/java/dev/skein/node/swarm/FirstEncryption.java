@@ -31,7 +31,10 @@ record FirstEncryption(TunnelSettings settings, TunnelPhase phase) {
       return cluster.toBuilder().setTunnelPhase(phaseAlone(settings, founder, isFree)).build();
     }
     if (settings.getEnabled() && cluster.getTunnelPhase() != TunnelPhase.TUNNEL_PHASE_OFF) {
-      requireCapable(founder, "; to restore without the other nodes, add --drop-nodes");
+      requireCapable(
+          founder,
+          "; to restore without the other nodes, add --drop-nodes (from a file) or leave out"
+              + " --rejoin-within (from a repository)");
     }
     return cluster;
   }

@@ -53,6 +53,31 @@ class BackupRetentionTest {
   }
 
   @Test
+  void backupsThatAnExposedPasswordOpensStay() {
+    var exposed = new Seal("s", true, false);
+    var states =
+        List.of(
+            state("3", "c", Kind.SCHEDULED).with(exposed),
+            state("2", "c", Kind.CHANGE).with(exposed),
+            state("1", "c", Kind.SCHEDULED, "web").with(exposed));
+
+    assertThat(BackupRetention.expired(states.getFirst(), states, images("web"), 1)).isEmpty();
+  }
+
+  @Test
+  void aBackupAndItsResealedCopyCountOnce() {
+    var previous = new Seal("previous", false, false);
+    var states =
+        List.of(
+            state("after the change", "c", Kind.CHANGE),
+            state("copy of 2", "c", Kind.SCHEDULED),
+            state("2", "c", Kind.SCHEDULED).with(previous),
+            state("1", "c", Kind.SCHEDULED, "web").with(previous));
+
+    assertThat(BackupRetention.expired(states.getFirst(), states, images("web"), 2)).isEmpty();
+  }
+
+  @Test
   void retentionContinuesUntilTheClusterSeals() {
     var states =
         List.of(

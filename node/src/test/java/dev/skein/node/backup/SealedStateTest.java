@@ -6,11 +6,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import dev.skein.common.time.Times;
 import dev.skein.manager.backup.RepositoryWriter.Kind;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.RepositoryPasswords;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.node.directory.DaemonFiles;
+import dev.skein.proto.v1.BackupContents;
+import dev.skein.proto.v1.BackupProgress;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
@@ -18,6 +21,7 @@ import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.RestoreSource;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
+import dev.skein.state.ClusterState;
 import dev.skein.state.InMemoryStore;
 import dev.skein.state.Kinds;
 import dev.skein.state.seal.Passphrase;
@@ -29,12 +33,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.InstantSource;
+import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /// What the key of a worker opens, with the real restic.
+@Tag("programs")
+@Tag("slow")
 class SealedStateTest {
   private static final String OLD = "the first password";
   private static final String NEW = "the second password";
@@ -206,6 +215,50 @@ class SealedStateTest {
     assertThatThrownBy(() -> restore(OLD, after.getFirst().id()))
         .hasMessageContaining("but not snapshot");
     assertThat(restore(NEW, after.getLast().id()).state().byName(Kinds.SECRET, marker)).isNotNull();
+  }
+
+  @Test
+  void sealedBackupsCountAsExposedOnceWorkersSeeTheirPassword() throws Exception {
+    var swarm = new Swarm("c", FeatureLevels.PROGRAM, OLD);
+    swarm.backUp();
+    var seen = swarm.repository().toBuilder();
+    seen.getKeyringBuilder().setExposedPassword(ByteString.copyFromUtf8(OLD));
+    swarm.commit(ChangeSets.update(Kinds.REPOSITORY, seen.build()));
+
+    swarm.addKey();
+
+    assertThat(swarm.repository().getKeyring().getExposedSnapshots()).isOne();
+  }
+
+  private BackupContents contents(@Nullable ClusterState current) throws Exception {
+    var source = RestoreSource.newBuilder().setUrl(url()).setPassword(ByteString.copyFromUtf8(OLD));
+    var reported = new ArrayList<BackupProgress>();
+    try (var restore = new RepositoryRestore(files, reported::add)) {
+      restore.read(source.build(), current);
+    }
+    return reported.getLast().getContents();
+  }
+
+  @Test
+  void anUnreadableRepositoryIsAProblemUntilTheRestoredClusterHasFixedIt() throws Exception {
+    var swarm = new Swarm("c", FeatureLevels.PROGRAM, OLD);
+    var other = swarm.repository().toBuilder().setId("other");
+    other.getSpecBuilder().setName("other").setUrl(directory.resolve("gone").toString());
+    swarm.commit(ChangeSets.create(Kinds.REPOSITORY, other.build()));
+    swarm.backUp();
+
+    var first = contents(null);
+    assertThat(first.getOnlyRepository()).isEqualTo("nas");
+    assertThat(first.getProblemsList()).singleElement().asString().contains("newer backups");
+
+    var restored = swarm.store.state().clusterOrEmpty().toBuilder();
+    restored.getRestorationBuilder().setIndex(9).setBackupCreatedAt(Times.timestamp(now));
+    swarm.commit(ChangeSets.update(restored.build()));
+    swarm.commit(ChangeSets.remove(Kinds.REPOSITORY, "other"));
+
+    var repeated = contents(swarm.store.state());
+    assertThat(repeated.getOnlyRepository()).isEmpty();
+    assertThat(repeated.getProblemsList()).isEmpty();
   }
 
   @Test

@@ -60,7 +60,7 @@ class FirstEncryptionTest {
     assertThat(alone.getSpec().getTunnel()).isEqualTo(ON);
     assertThatThrownBy(
             () -> FirstEncryption.restored(backup.build(), false, founder(false), _ -> true))
-        .hasMessageContainingAll("install wireguard-tools", "--drop-nodes");
+        .hasMessageContainingAll("install wireguard-tools", "--drop-nodes", "--rejoin-within");
     assertThat(FirstEncryption.restored(alone, true, founder(true), _ -> true).getTunnelPhase())
         .isEqualTo(TUNNEL_PHASE_ON);
   }

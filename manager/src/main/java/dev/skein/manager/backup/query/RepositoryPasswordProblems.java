@@ -52,7 +52,7 @@ public final class RepositoryPasswordProblems {
     } else if (isScheduled && RepositoryPasswords.isExposed(state, repository)) {
       return problem(
           name,
-          "Workers have seen the password of repository %s. It opens the cluster backups there, with all secrets."
+          "Workers have seen the password of repository %s. It opens the cluster backups there, with all secrets. They accumulate, because --backup-keep deletes none of them."
               .formatted(name),
           remedy);
     } else if (keyring.getExposedSnapshots() > 0) {

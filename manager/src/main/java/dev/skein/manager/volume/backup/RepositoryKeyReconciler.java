@@ -155,7 +155,8 @@ public final class RepositoryKeyReconciler extends LeaderThread {
     } catch (IOException | RuntimeException e) {
       var name = repository.getSpec().getName();
       LOG.warn("the keys of repository {} can't be updated: {}", name, e.getMessage());
-      if (!repository.hasKeyring()) {
+      if (keyring.getWorkerPassword().isEmpty()
+          && RepositoryPasswords.isExposed(state, repository)) {
         keyring.setWorkerPassword(keyring.getExposedPassword());
       }
       keyring

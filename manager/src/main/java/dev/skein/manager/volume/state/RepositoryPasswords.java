@@ -128,7 +128,8 @@ public final class RepositoryPasswords {
   /// Says how to change the password.
   public static String remedy(Repository repository) {
     return ("Add a new password with \"restic key add\", store it in a new secret, and run \"skein"
-            + " volume repository update --password-secret SECRET %s\". All backups are kept.")
+            + " volume repository update --password-secret SECRET %s\". The leader then"
+            + " re-encrypts the backups.")
         .formatted(repository.getSpec().getName());
   }
 }

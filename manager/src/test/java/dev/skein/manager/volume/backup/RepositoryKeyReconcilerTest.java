@@ -22,6 +22,9 @@ import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.proto.v1.UpdateObjectRequest;
+import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
+import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.InMemoryStore;
@@ -154,6 +157,36 @@ class RepositoryKeyReconcilerTest implements RepositoryKeys {
     reconciler.reconcile("nas");
     assertThat(workersGet("nas")).isEqualTo("key for old");
     assertThat(calls).as("nothing is resealed unasked").isEmpty();
+  }
+
+  @Test
+  void theFirstBackupToAnUpgradedRepositoryNeedsNoResticOnTheLeader() throws Rejection {
+    add("unused", "old");
+    upgrade();
+    isReachable = false;
+    reconciler.reconcile("unused");
+    var job = VolumeJob.newBuilder().setId("j").setType(VolumeJobType.VOLUME_JOB_TYPE_BACKUP);
+    job.setSourceNodeId("w1").addVolumes("data");
+    job.setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_COPYING)
+        .getBackupBuilder()
+        .setRepository("unused");
+    commit(ChangeSets.create(Kinds.VOLUME_JOB, job.build()));
+    assertThat(isDue("unused", NOW)).isTrue();
+
+    reconciler.reconcile("unused");
+
+    assertThat(workersGet("unused")).isEqualTo("old passphrase");
+  }
+
+  @Test
+  void aFailureGivesWorkersNoPasswordThatTheyHaveNotSeen() throws Rejection {
+    upgrade();
+    usePassword("new");
+    isReachable = false;
+
+    reconciler.reconcile("nas");
+
+    assertThatThrownBy(() -> workersGet("nas")).hasMessageContaining("no key for workers yet");
   }
 
   @Test

@@ -196,22 +196,48 @@ final class TaskFirewallAsRootTest {
   }
 
   @Test
-  void aPortWithAnAddressRefusesTasksAtOnceWhateverTheirExceptions() throws IOException {
+  void aPortWithAnAddressIsOpenOnlyToTasksWithTheException() throws IOException {
+    var confined = OPEN.toBuilder().addConfinedTargets("80/tcp").build();
     var loopback = TCP.toBuilder().setHostAddr("127.0.0.1").build();
-    var port = replica(2, PROTECTED, loopback).getFirst();
-    var ofOlderLeader = replica(3, TaskFirewallPolicy.getDefaultInstance(), loopback).getFirst();
-    here.own().ip(List.of("address add 192.0.2.101/24 dev eth0"));
-    setMode(OFF);
-    setPolicy(here, "near", PORTS);
-    setPolicy(there, "far", PORTS);
+    here.networks.setFirewallPolicy("db", confined);
+    var attached = here.attach("db", Mode.BRIDGE, List.of(), loopback);
+    hosts.serve(attached, "db");
+    var port = attached.ports().getFirst().getPublishedPort();
+    var onBridge = attached.addresses().getFirst();
+    var near = container(here, "near");
+    var far = container(there, "far");
+    assertRefused(near, onBridge, 80);
+    assertRefused(near, here.address(), port);
+    assertRefused(far, here.address(), port);
+    assertThat(get(there.own(), here.address(), port)).startsWith("db");
+
+    for (var mode : List.of(OFF, ON_BY_DEFAULT)) {
+      setMode(mode);
+      setPolicy(here, "near", mode == OFF ? OPEN : PORTS);
+      setPolicy(there, "far", mode == OFF ? OPEN : PORTS);
+      assertThat(get(near, onBridge)).startsWith("db");
+      assertThat(get(far, here.address(), port)).startsWith("db");
+      assertRefused(near, here.address(), port);
+    }
+
+    setPolicy(here, "db", confined.toBuilder().addProtectedTargets("80/tcp").build());
+    assertRefused(near, onBridge, 80);
+    assertRefused(far, here.address(), port);
+  }
+
+  @Test
+  void aConfinedTargetStaysOpenAtItsPublishedPortAndOnASharedNetwork() throws IOException {
+    var published = TCP.toBuilder().setPublishMode(PublishMode.PUBLISH_MODE_HOST);
+    here.networks.setFirewallPolicy("db", OPEN.toBuilder().addConfinedTargets("80/tcp").build());
+    var joined = List.of(here.allocate("db", "shop", "10.0.1.2/24"));
+    var attached = here.attach("db", Mode.BRIDGE, joined, published.build());
+    hosts.serve(attached, "db");
     var near = container(here, "near");
 
-    for (var client : List.of(near, container(there, "far"))) {
-      assertRefused(client, here.address(), port);
-      assertRefused(client, "192.0.2.101", port);
-    }
-    assertRefused(near, here.address(), ofOlderLeader);
-    assertThat(get(there.own(), here.address(), port)).startsWith("web.2");
+    assertRefused(near, attached.addresses().getLast(), 80);
+    assertThat(get(near, here.address(), attached.ports().getFirst().getPublishedPort()))
+        .startsWith("db");
+    assertThat(get(here.task("member", "shop", "10.0.1.9/24"), "10.0.1.2")).startsWith("db");
   }
 
   @Test

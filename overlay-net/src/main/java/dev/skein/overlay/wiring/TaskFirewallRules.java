@@ -19,6 +19,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BiPredicate;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
@@ -122,10 +123,19 @@ record TaskFirewallRules(
       }
     }
     var forwarded = new ArrayList<>(metadata);
-    for (var toProtected : toProtectedTargets()) {
+    for (var toProtected : toBridged(TaskFirewallPolicy::getProtectedTargetsList)) {
       // A translated connection has come through a published or an internal port.
       chains.put("bridged", new Chain("", List.of("ct status dnat return", "goto refuse")));
       forwarded.add(toProtected + " jump bridged");
+    }
+    if (mode.isOn()) {
+      for (var toConfined : toBridged(TaskFirewallPolicy::getConfinedTargetsList)) {
+        var rules = new ArrayList<>(List.of("ct status dnat return"));
+        from(TaskFirewallPolicy::getAllowPorts).forEach(exempt -> rules.add(exempt + " return"));
+        rules.add("goto refuse");
+        chains.put("confined", new Chain("", rules));
+        forwarded.add(toConfined + " jump confined");
+      }
     }
     // Older kernels can't reject before routing, so the forward hook sees translated ports.
     addHook(chains, "input", List.of(), metadata, false);
@@ -147,7 +157,7 @@ record TaskFirewallRules(
   /// The rules see every packet, so that established flows end when a port closes.
   ///
   /// @param tags also apply to replies, which open a new flow on a node that has forgotten theirs
-  /// @param closed the other rules for this node's tasks, which no exception `ports` lifts
+  /// @param closed the other rules for this node's tasks, which handle their own exceptions
   private void addHook(
       Map<String, Chain> chains,
       String hook,
@@ -159,7 +169,7 @@ record TaskFirewallRules(
         mode.isOn()
             ? refusals(translated, (task, port) -> !task.protects(port))
             : List.<String>of();
-    // A port with an address is closed to this node's tasks, whatever the leader's release.
+    // Release 0.9.0 closed these to all of this node's tasks, and an upgrade must not open them.
     var confinedPorts =
         refusals(
             translated, (task, port) -> Ports.hasSpecificAddress(port) && !task.protects(port));
@@ -206,11 +216,11 @@ record TaskFirewallRules(
   }
 
   /// Matches by link, and so covers all of a task's IPv4 and IPv6 addresses.
-  private List<String> toProtectedTargets() {
+  private List<String> toBridged(Function<TaskFirewallPolicy, List<String>> closedTargets) {
     var targets = new ArrayList<String>();
     for (var task : tasks) {
       if (task.isBridged && task.policy.getExceptionsRecorded()) {
-        for (var target : task.policy.getProtectedTargetsList()) {
+        for (var target : closedTargets.apply(task.policy)) {
           var parts = target.split("/", 2);
           targets.add("\"%s\" . %s . %s".formatted(task.link, parts[1], parts[0]));
         }

@@ -10,7 +10,7 @@ public final class FirewallExceptions {
   /// Tasks may connect to the cloud's metadata service.
   public static final String METADATA = "metadata";
 
-  /// Tasks may connect to the assigned ports that have no access control.
+  /// Tasks may connect to the assigned and `bridge` ports that have no access control.
   public static final String PORTS = "ports";
 
   private static final String HOST_FIREWALL = "host-firewall:";

@@ -6,6 +6,7 @@ import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Protocol;
 import java.net.InetAddress;
+import java.util.List;
 import java.util.Optional;
 
 /// The protocols of ports, and their names.
@@ -31,6 +32,17 @@ public final class Ports {
   /// Whether the port is published on one address, and not on all.
   public static boolean hasSpecificAddress(PortConfig port) {
     return address(port).filter(address -> !address.isAnyLocalAddress()).isPresent();
+  }
+
+  /// Returns the targets, such as `80/tcp`, of the ports that have [a specific
+  /// address][#hasSpecificAddress], sorted.
+  public static List<String> confinedTargets(List<PortConfig> ports) {
+    return ports.stream()
+        .filter(Ports::hasSpecificAddress)
+        .map(port -> text(port.getProtocol(), port.getTargetPort()))
+        .distinct()
+        .sorted()
+        .toList();
   }
 
   /// The protocol with this [#name].

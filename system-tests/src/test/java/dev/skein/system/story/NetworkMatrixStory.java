@@ -32,7 +32,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// A visitor and six containers try every path to the services on w1: `login` has a route with a
 /// password, `listed` a published port with an allow-list, `local` a port on 127.0.0.1, `both` such
-/// a port and a public one, and `open` no access control. All but `login` are on `bridge`.
+/// a port and a public one, and `open` no access control. All but `login` are on `bridge`, as is
+/// the standalone container `database`, which has a port on 127.0.0.1.
 ///
 /// On w1 also run the task `near`, and the standalone containers `plain` and `labelled`. On m1 run
 /// `far`, `member`, which shares a network with `login`, and `exempt`. Only `labelled` and `exempt`
@@ -50,20 +51,24 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
       overlay address of login: member
       assigned port of login:
       assigned port of listed:
-      assigned port of local:
       bridge address of listed:
-      bridge address of local:
       bridge address of open: near plain labelled
       """;
 
   private static final String BY_DEFAULT =
       """
       assigned port of open: labelled exempt
+      assigned port of local: exempt
+      bridge address of local: labelled
+      bridge address of database: labelled
       metadata: visitor labelled exempt
       """;
   private static final String OPTED_OUT =
       """
       assigned port of open: near plain labelled far member exempt
+      assigned port of local: far member exempt
+      bridge address of local: near plain labelled
+      bridge address of database: near plain labelled
       metadata: visitor near plain labelled far member exempt
       """;
 
@@ -128,8 +133,15 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
     PATHS.put("open port", get(entry, 8182, ""));
     PATHS.put("port on 127.0.0.1", get(lab.node("w1").address(), 8183, ""));
     PATHS.put("public port of both", get(lab.node("w1").address(), 8185, ""));
-    for (var name : List.of("listed", "local", "open")) {
-      var listing = taskOf(name, "w1").run("ip", "-4", "-brief", "address", "show", "eth0");
+    var database =
+        docker.ok(
+            words(
+                "run -d --name database -p 127.0.0.1:8186:80 ? sh -c ?",
+                image(),
+                serve("database")));
+    for (var name : List.of("listed", "local", "open", "database")) {
+      var target = name.equals("database") ? containerOf(database) : taskOf(name, "w1");
+      var listing = target.run("ip", "-4", "-brief", "address", "show", "eth0");
       var address = listing.replaceAll("(?s).* (\\S+)/.*", "$1");
       PATHS.put("bridge address of " + name, get(address, 80, ""));
     }
@@ -144,7 +156,7 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
   @AfterAll
   static void stop() throws Exception {
     metadata.close();
-    var _ = docker.run(words("rm -f plain labelled"));
+    var _ = docker.run(words("rm -f plain labelled database"));
     skein("swarm update --encrypt --task-firewall");
   }
 
@@ -154,7 +166,11 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
         name,
         "node.hostname==" + node,
         image(),
-        "echo marker-" + name + " >/tmp/index.html; exec httpd -f -h /tmp");
+        serve(name));
+  }
+
+  private static String serve(String name) {
+    return "echo marker-" + name + " >/tmp/index.html; exec httpd -f -h /tmp";
   }
 
   private static String image() {
@@ -163,6 +179,10 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
 
   private static Namespace standalone(String name, String label) throws Exception {
     var id = docker.ok(words("run -d --name ? --label ? ? sleep 3600", name, label, image()));
+    return containerOf(id);
+  }
+
+  private static Namespace containerOf(String id) throws Exception {
     return new Namespace(namespacesOf("w1").resolve(id.strip() + ".net"));
   }
 

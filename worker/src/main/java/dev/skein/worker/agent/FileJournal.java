@@ -179,7 +179,8 @@ public final class FileJournal implements AgentJournal {
   @Override
   public void saveTask(WorkerTask task) {
     // After a power cut, a task must not start again without its protection.
-    var isProtected = task.assignment().getFirewall().getProtectedTargetsCount() > 0;
+    var policy = task.assignment().getFirewall();
+    var isProtected = policy.getProtectedTargetsCount() + policy.getConfinedTargetsCount() > 0;
     put(
         task.id() + TASK_SUFFIX,
         new Content(() -> content(task), task.isStarted() && (task.isUnwanted() || isProtected)));

@@ -5,6 +5,7 @@ import static dev.skein.common.text.InputChecks.require;
 import dev.skein.model.network.ContainerExceptions;
 import dev.skein.model.network.HostFirewalls;
 import dev.skein.model.network.Networks;
+import dev.skein.model.network.Ports;
 import dev.skein.overlay.AttachRequest;
 import dev.skein.overlay.NodeNetworks;
 import dev.skein.proto.v1.ContainerInfo;
@@ -14,6 +15,7 @@ import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.NetworkSettings;
 import dev.skein.proto.v1.SandboxRecord.Link;
+import dev.skein.proto.v1.TaskFirewallPolicy;
 import dev.skein.worker.runtime.StartResources;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -39,10 +41,21 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
     return node.ownNetwork(id).isPresent();
   }
 
+  /// Returns how the firewalls treat a container. The ports of one from before the upgrade stay
+  /// open on `bridge`.
+  static TaskFirewallPolicy policy(ContainerInfo container) {
+    var policy = ContainerExceptions.policy(container).toBuilder();
+    if (!container.getPredatesFirewallDefaults()) {
+      var ports = DockerRunOptions.ports(container.getHostConfig().getPortBindingsMap());
+      policy.addAllConfinedTargets(Ports.confinedTargets(ports));
+    }
+    return policy.build();
+  }
+
   /// Keeps what a container had under an earlier daemon.
   void adopt(ContainerInfo container) {
     var settings = container.getNetworkSettings();
-    node.setFirewallPolicy(container.getId(), ContainerExceptions.policy(container));
+    node.setFirewallPolicy(container.getId(), policy(container));
     overlays.adopt(container.getId(), requests(container, settings).values());
     bridges.hold(container.getId(), settings);
     node.adopt(container.getId(), DockerRunOptions.ports(settings.getPortsMap()));
@@ -68,7 +81,7 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
     var wanted = container.getNetworkSettings();
     var host = container.getHostConfig();
     var given = obtain(container, wanted);
-    node.setFirewallPolicy(id, ContainerExceptions.policy(container));
+    node.setFirewallPolicy(id, policy(container));
     // A container that restarts has its namespace still.
     var attached = node.ownNetwork(id).orElse(null);
     if (attached == null) {

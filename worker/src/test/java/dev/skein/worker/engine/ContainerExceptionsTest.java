@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import dev.skein.model.network.ContainerExceptions;
 import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.PortBindings;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 final class ContainerExceptionsTest {
@@ -56,6 +58,25 @@ final class ContainerExceptionsTest {
     assertThat(ContainerExceptions.policy(old).hasHostFirewall()).isFalse();
     assertThat(ContainerExceptions.policy(created).getHostFirewall().getExceptionsList())
         .containsExactly("host-firewall:8080/tcp");
+  }
+
+  @Test
+  void aNewContainersPortOnASpecificAddressIsConfined() {
+    var container = publishing("127.0.0.1");
+
+    assertThat(OneOffNetworks.policy(container).getConfinedTargetsList())
+        .containsExactly("5432/tcp");
+    for (var open : List.of(ContainerExceptions.upgrade(container, true), publishing(""))) {
+      assertThat(OneOffNetworks.policy(open).getConfinedTargetsList()).isEmpty();
+    }
+  }
+
+  private static ContainerInfo publishing(String address) {
+    var bindings = PortBindings.newBuilder();
+    bindings.addElementsBuilder().setHostIp(address).setHostPort("15432");
+    var container = ContainerInfo.newBuilder();
+    container.getHostConfigBuilder().putPortBindings("5432", bindings.build());
+    return container.build();
   }
 
   private static ContainerInfo labelled(String value) {

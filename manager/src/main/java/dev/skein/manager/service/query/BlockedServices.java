@@ -7,13 +7,16 @@ import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.service.state.FirewallPolicies;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.model.network.FirewallExceptions;
+import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
 import dev.skein.model.network.TaskFirewallMode;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.BlockedConnection;
+import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.TaskFirewallPolicy;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -21,16 +24,21 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /// Finds the services whose connections the task firewall has refused lately, and still would.
 /// Pure.
 public final class BlockedServices {
+  /// The length of a standalone container's id. Those of tasks are shorter.
+  private static final int CONTAINER_ID_CHARS = 64;
+
   private BlockedServices() {}
 
-  /// A target port of a service.
+  /// A port that the firewall closes.
   ///
-  /// @param port such as `80/tcp`
-  private record Target(String service, String port, boolean isProtected) {}
+  /// @param place its description for the user
+  /// @param isProtected whether no exception opens it
+  private record Target(String place, boolean isProtected) {}
 
   public static List<Problem> of(Observation seen) {
     var state = seen.state();
@@ -73,15 +81,16 @@ public final class BlockedServices {
             .min(Comparator.comparing(Target::isProtected).thenComparing(Target::toString))
             .orElse(null);
     if (target != null && target.isProtected) {
-      places.add("the protected port %s of service %s".formatted(target.port, target.service));
+      places.add(target.place);
       advice.add(
-          "A protected port has no exception: if it may bypass that protection, attach both"
+          "No exception opens that port: if it may bypass that protection, attach both"
               + " services to one overlay network, and connect by service name.");
     } else if (target != null) {
-      places.add("the internal port for %s of service %s".formatted(target.port, target.service));
+      places.add(target.place);
       advice.add(
-          "If it must reach all unprotected replicas, as Prometheus does, run %s."
-              .formatted(command(FirewallExceptions.PORTS, name)));
+          "To reach only that port, attach both to one overlay network. If it must reach all"
+              + " unprotected ports, as Prometheus does, even those published on 127.0.0.1, run %s."
+                  .formatted(command(FirewallExceptions.PORTS, name)));
     }
     if (places.isEmpty()) {
       return Optional.empty();
@@ -111,10 +120,10 @@ public final class BlockedServices {
       return Stream.empty();
     }
     if (blocked.getNodeId().isEmpty()) {
-      var task = state.task(blocked.getTargetTaskId());
-      var port = Ports.text(blocked.getProtocol(), blocked.getPort());
-      return task == null ? Stream.empty() : target(state, task, port).filter(Target::isProtected);
+      return onBridge(state, blocked).stream();
     }
+    var client = state.task(blocked.getTaskId());
+    var isSameNode = client != null && client.getNodeId().equals(blocked.getNodeId());
     return state.tasksOfNode(blocked.getNodeId()).stream()
         .flatMap(task ->
             task.getStatus().getPortsList().stream()
@@ -122,17 +131,54 @@ public final class BlockedServices {
                     port.getPublishedPort() == blocked.getPort()
                         && Ports.protocol(port) == blocked.getProtocol()
                         && !ServicePorts.isHostMode(port))
-                .map(port -> Ports.text(port.getProtocol(), port.getTargetPort()))
-                .flatMap(port -> target(state, task, port)));
+                .flatMap(port -> behindInternalPort(state, task, port, isSameNode).stream()));
   }
 
-  private static Stream<Target> target(ClusterState state, Task task, String port) {
-    var service = state.service(task.getServiceId());
-    if (service == null || TaskStates.isTerminal(task.getStatus().getState())) {
-      return Stream.empty();
+  private static Optional<Target> onBridge(ClusterState state, BlockedConnection blocked) {
+    var port = Ports.text(blocked.getProtocol(), blocked.getPort());
+    if (blocked.getTargetTaskId().length() == CONTAINER_ID_CHARS) {
+      var id = Networks.shortId(blocked.getTargetTaskId());
+      return Optional.of(new Target("port %s of container %s".formatted(port, id), false));
+    }
+    return replica(state, state.task(blocked.getTargetTaskId()))
+        .filter(replica -> replica.protects(port) || replica.confines(port))
+        .map(replica -> replica.target("port", port, replica.protects(port)));
+  }
+
+  private static Optional<Target> behindInternalPort(
+      ClusterState state, Task task, PortConfig internal, boolean isSameNode) {
+    var port = Ports.text(internal.getProtocol(), internal.getTargetPort());
+    var isClosed = isSameNode && Ports.hasSpecificAddress(internal);
+    return replica(state, task)
+        .map(replica ->
+            replica.target("the internal port for", port, isClosed || replica.protects(port)));
+  }
+
+  private static Optional<Replica> replica(ClusterState state, @Nullable Task task) {
+    var service = task == null ? null : state.service(task.getServiceId());
+    if (task == null || service == null || TaskStates.isTerminal(task.getStatus().getState())) {
+      return Optional.empty();
     }
     var policy = FirewallPolicies.of(state.clusterOrEmpty(), service, task.getSpecVersion());
-    var isProtected = policy != null && policy.getProtectedTargetsList().contains(port);
-    return Stream.of(new Target(service.getSpec().getName(), port, isProtected));
+    return Optional.of(
+        new Replica(
+            service.getSpec().getName(),
+            policy == null ? TaskFirewallPolicy.getDefaultInstance() : policy));
+  }
+
+  /// A running task. Its methods take a target port, such as `80/tcp`.
+  private record Replica(String service, TaskFirewallPolicy policy) {
+    boolean protects(String port) {
+      return policy.getProtectedTargetsList().contains(port);
+    }
+
+    boolean confines(String port) {
+      return policy.getConfinedTargetsList().contains(port);
+    }
+
+    Target target(String kind, String port, boolean isProtected) {
+      var words = isProtected ? "the protected port" : kind;
+      return new Target("%s %s of service %s".formatted(words, port, service), isProtected);
+    }
   }
 }

@@ -33,17 +33,19 @@ public final class FirewallPolicies {
     var spec = service.getSpec();
     var areRecorded = FirewallExceptions.areRecorded(cluster);
     var targets = new TreeSet<String>();
-    Stream.of(spec.getEndpointSpec(), revision.getEndpoint())
-        .flatMap(endpoint -> endpoint.getPortsList().stream())
-        .filter(port ->
-            port.getOptions().getAllowCount() > 0
-                || (areRecorded && Ports.hasSpecificAddress(port)))
+    var ports =
+        Stream.of(spec.getEndpointSpec(), revision.getEndpoint())
+            .flatMap(endpoint -> endpoint.getPortsList().stream())
+            .toList();
+    ports.stream()
+        .filter(port -> port.getOptions().getAllowCount() > 0)
         .forEach(port -> targets.add(Ports.text(port.getProtocol(), port.getTargetPort())));
     protectedByRoutes(spec.getRoutesList(), revision)
         .forEach(port -> targets.add(Ports.text(Protocol.PROTOCOL_TCP, port)));
     var policy = TaskFirewallPolicy.newBuilder();
     if (areRecorded) {
       policy.setHostFirewall(HostFirewalls.policy(spec.getTaskFirewallAllowList()));
+      policy.addAllConfinedTargets(Ports.confinedTargets(ports));
     }
     return policy
         .addAllProtectedTargets(targets)

@@ -224,12 +224,38 @@ class FirewallDispatchTest {
     "0.0.0.0, ''",
     "::, ''"
   })
-  void aSpecificAddressProtectsAPublishedPortsTarget(String address, String expected) {
+  void aSpecificAddressConfinesAPublishedPortsTarget(String address, String expected) {
     var spec = web();
     spec.getEndpointSpecBuilder().addPortsBuilder().setTargetPort(5432).setHostAddr(address);
-    assertThat(String.join(" ", protectedTargets(spec))).isEqualTo(expected);
-    setPending(true);
+    assertThat(String.join(" ", policy(spec).getConfinedTargetsList())).isEqualTo(expected);
     assertThat(protectedTargets(spec)).isEmpty();
+    setPending(true);
+    assertThat(policy(spec).getConfinedTargetsList()).isEmpty();
+  }
+
+  @Test
+  void theAdviceForAPortWithAnAddressNamesTheExceptionOnlyWhereItHelps() throws Rejection {
+    var port = PortConfig.newBuilder().setTargetPort(80).setHostAddr("127.0.0.1");
+    var spec = web("shop.test:80");
+    spec.getEndpointSpecBuilder().addPorts(port);
+    world.change(ChangeSets.update(service().toBuilder().setSpec(spec).build()).toBuilder());
+    var task = requireNonNull(world.store.state().task("t")).toBuilder();
+    task.getStatusBuilder().addPorts(port.setPublishedPort(20_001));
+    world.change(ChangeSets.update(task.build()).toBuilder());
+    join("n2");
+    world.task("far", "web", "n2", TaskState.TASK_STATE_RUNNING);
+    var tcp = BlockedConnection.newBuilder().setTaskId("t").setProtocol(Protocol.PROTOCOL_TCP);
+    var internal = tcp.clone().setNodeId("n1").setPort(20_001);
+
+    assertThat(problems(internal).getFirst().getText()).doesNotContain("--task-firewall-allow");
+    for (var blocked :
+        List.of(
+            internal.setTaskId("far"),
+            tcp.clone().setTargetTaskId("t").setPort(80),
+            tcp.clone().setTargetTaskId("c".repeat(64)).setPort(80))) {
+      assertThat(problems(blocked).getFirst().getText())
+          .contains("80/tcp", "--task-firewall-allow-add ports web");
+    }
   }
 
   @Test
@@ -309,8 +335,12 @@ class FirewallDispatchTest {
   }
 
   private List<String> protectedTargets(ServiceSpec.Builder spec) {
+    return policy(spec).getProtectedTargetsList();
+  }
+
+  private TaskFirewallPolicy policy(ServiceSpec.Builder spec) {
     var service = Service.newBuilder().setSpecVersion(1).setSpec(spec).build();
-    return requireNonNull(FirewallPolicies.of(cluster(), service, 1)).getProtectedTargetsList();
+    return requireNonNull(FirewallPolicies.of(cluster(), service, 1));
   }
 
   private static ClusterSpec.Builder setting(boolean isOn) {

@@ -280,6 +280,7 @@ public final class WorkerNode implements AutoCloseable {
   }
 
   private void tendDisk() {
+    engine.retrySettlements();
     logs.prune();
     transfers.tend();
     images.followRetention();

@@ -13,9 +13,11 @@ import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.PortConfig;
+import dev.skein.proto.v1.UnconfirmedContainer;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 
 /// Says what stops working when exceptions are closed. A port that clients can no longer reach
 /// needs consent, and what only tasks lose is advisory. Pure.
@@ -27,7 +29,7 @@ final class ClosingLosses {
 
   private ClosingLosses() {}
 
-  static List<Loss> of(ClusterState state, List<ServiceSettlement> settlements) {
+  static List<Loss> of(ClusterState state, List<ServiceSettlement> settlements, List<StandaloneContainer> containers) {
     var firewalls = new BypassedFirewalls(state);
     var ports = new ArrayList<Loss>();
     for (var settlement : settlements) {
@@ -43,6 +45,12 @@ final class ClosingLosses {
               "%d more ports close: \"skein swarm exceptions\" lists them",
               ports.size() - PORTS_MAX));
     }
+    listed.addAll(
+        ofContainers(
+            containers,
+            UnconfirmedContainer::getPublishes,
+            "get the host firewall's rules for their ports, and lose clients on bridge at ports on"
+                + " a specific address: first allow the ports in the firewall, or confirm them"));
     var losses = new ArrayList<>(ChangeReview.requireConsent(state, listed));
     losses.addAll(
         ofTasks(
@@ -53,8 +61,25 @@ final class ClosingLosses {
         ofTasks(
             settlements,
             FirewallExceptions.PORTS,
-            "the internal ports of replicas, which Prometheus scrapes"));
+            "the internal ports of replicas, which Prometheus scrapes, and to ports behind 127.0.0.1"));
+    losses.addAll(
+        ofContainers(
+            containers,
+            UnconfirmedContainer::getExempt,
+            "lose access to cloud metadata and internal ports"));
     return losses;
+  }
+
+  private static List<Loss> ofContainers(
+      List<StandaloneContainer> containers, Predicate<UnconfirmedContainer> loses, String effect) {
+    var names =
+        containers.stream()
+            .filter(each -> loses.test(each.report()))
+            .map(StandaloneContainer::name)
+            .toList();
+    return names.isEmpty()
+        ? List.of()
+        : List.of(Losses.of(LossType.LOSS_TYPE_ACCESS, "", "the standalone containers %s %s", UserText.some(names, NAMES_MAX), effect));
   }
 
   private static List<Loss> unpublished(ServiceSettlement settlement) {

@@ -13,10 +13,13 @@ import dev.skein.proto.v1.ProblemType;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceExceptionEntry;
 import dev.skein.state.ClusterState;
+import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.TreeSet;
 import java.util.stream.Gatherers;
+import java.util.stream.Stream;
 
 /// Lists the exceptions of services, and reports the unconfirmed ones as one problem. Pure.
 public final class ExceptionListing {
@@ -26,11 +29,18 @@ public final class ExceptionListing {
 
   private ExceptionListing() {}
 
-  /// Returns the exceptions of the services that the caller sees.
+  /// Returns the exceptions of the services that the caller sees, and for admins those of
+  /// standalone containers that are unconfirmed.
   public static List<ExceptionList> pages(ReadScope scope) {
-    return scope.state().services().values().stream()
-        .filter(scope::sees)
-        .flatMap(service -> of(scope.state(), service).stream())
+    var ofServices =
+        scope.state().services().values().stream()
+            .filter(scope::sees)
+            .flatMap(service -> of(scope.state(), service).stream());
+    var ofContainers =
+        StandaloneContainer.unconfirmed(scope.state()).stream()
+            .filter(_ -> scope.isAdmin())
+            .map(StandaloneContainer::entry);
+    return Stream.concat(ofServices, ofContainers)
         .gather(Gatherers.windowFixed(PAGE_ENTRIES))
         .map(page -> ExceptionList.newBuilder().addAllExceptions(page).build())
         .toList();
@@ -73,7 +83,7 @@ public final class ExceptionListing {
   private static String describe(String exception, Service service) {
     return switch (exception) {
       case FirewallExceptions.METADATA -> "tasks reach the cloud's metadata service";
-      case FirewallExceptions.PORTS -> "tasks reach the unprotected internal ports of replicas";
+      case FirewallExceptions.PORTS -> "tasks reach unprotected internal ports, also behind 127.0.0.1";
       default ->
           ServiceExceptions.applies(exception, service.getSpec(), service)
               ? "the port bypasses the host firewall"
@@ -94,19 +104,32 @@ public final class ExceptionListing {
                     UserText.some(names.reversed(), EXCEPTIONS_NAMED)));
       }
     }
-    if (services.isEmpty() || seen.state().clusterOrEmpty().getExceptionsPending()) {
+    var containers =
+        StandaloneContainer.unconfirmed(seen.state()).stream()
+            .map(StandaloneContainer::name)
+            .toList();
+    var owners = new ArrayList<String>();
+    if (!services.isEmpty()) {
+      owners.add(summarize(services, "service"));
+    }
+    if (!containers.isEmpty()) {
+      owners.add(summarize(containers, "standalone container"));
+    }
+    if (owners.isEmpty() || seen.state().clusterOrEmpty().getExceptionsPending()) {
       return List.of();
     }
     var cause =
-        "The upgrade kept access that the defaults now block, as exceptions of %s: %s."
-            .formatted(
-                UserText.count(services.size(), "service"),
-                UserText.some(services, SERVICES_NAMED));
+        "The upgrade kept access that the defaults now block, as exceptions of %s."
+            .formatted(String.join("; and of ", owners));
     var repair =
         "List them with \"skein swarm exceptions\". Keep those that a service needs with \"skein"
             + " swarm exceptions confirm SERVICE\", and then end the others with \"skein swarm"
             + " exceptions close\".";
     var type = ProblemType.PROBLEM_TYPE_EXCEPTIONS_UNCONFIRMED;
     return List.of(Problems.degraded(type, "cluster", "exceptions", cause, repair).build());
+  }
+
+  private static String summarize(Collection<String> names, String noun) {
+    return UserText.count(names.size(), noun) + ": " + UserText.some(names, SERVICES_NAMED);
   }
 }

@@ -1,11 +1,15 @@
 package dev.skein.manager.exception;
 
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.toSet;
+
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.network.FirewallExceptions;
+import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.Service;
@@ -20,6 +24,9 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /// One request to confirm or close unconfirmed exceptions. Each decision covers as many services as
 /// fit into a change set, and has the losses of all that are left. Only admins may ask for it.
@@ -29,6 +36,7 @@ import java.util.List;
 public record SettleExceptions(SettleExceptionsRequest request, boolean isContinued, Instant now)
     implements Mutation.WithRules {
   private static final int SERVICES_PER_SET = 500;
+  private static final int NODES_PER_SET = 250;
   private static final int OBSTACLES_MAX = 20;
 
   @Override
@@ -41,6 +49,17 @@ public record SettleExceptions(SettleExceptionsRequest request, boolean isContin
     var settlements = plan(state).stream().filter(each -> !each.settled().isEmpty()).toList();
     var changes = new ArrayList<Change>();
     var bytes = 0L;
+    // Containers that a node reports later have no consent, so only the first decision covers any.
+    var containers = isContinued ? List.<StandaloneContainer>of() : findUndecided(state);
+    var byNode = containers.stream().collect(groupingBy(each -> each.node().getId()));
+    for (var some : new TreeMap<>(byNode).values()) {
+      var node = StandaloneContainer.decide(some.getFirst().node(), some, request.getClose());
+      bytes += node.getSerializedSize();
+      if (changes.isEmpty()
+          || (bytes <= StateLimits.BYTES_PER_SET / 2 && changes.size() < NODES_PER_SET)) {
+        changes.add(ChangeSets.update(node));
+      }
+    }
     for (var settlement : settlements.subList(0, Math.min(settlements.size(), SERVICES_PER_SET))) {
       bytes += settlement.after().getSerializedSize();
       if (bytes > StateLimits.BYTES_PER_SET / 2 && !changes.isEmpty()) {
@@ -49,19 +68,58 @@ public record SettleExceptions(SettleExceptionsRequest request, boolean isContin
       changes.add(ChangeSets.update(settlement.after()));
     }
     var losses =
-        request.getClose() && !isContinued ? ClosingLosses.of(state, settlements) : List.<Loss>of();
+        request.getClose() && !isContinued ? ClosingLosses.of(state, settlements, containers) : List.<Loss>of();
     return new AdmissionResult("", changes, Losses.texts(losses), losses);
   }
 
-  /// Returns the response as it would be if the request were carried out on this state.
+  /// Returns the response as it would be if the request were carried out on this state. It counts
+  /// no container as settled, and once the request [#isContinued], the open ones as remaining.
   public SettleExceptionsResponse preview(ClusterState state) throws Rejection {
     var settlements = plan(state);
-    var obstacles = settlements.stream().flatMap(each -> each.obstacles().stream()).toList();
+    var obstacles =
+        Stream.concat(
+                settlements.stream().flatMap(each -> each.obstacles().stream()),
+                findContainers(state).filter(_ -> isContinued).map(StandaloneContainer::obstacle))
+            .toList();
     return SettleExceptionsResponse.newBuilder()
         .setSettled(settlements.stream().mapToInt(each -> each.settled().size()).sum())
         .setRemaining(obstacles.size())
         .addAllWarnings(obstacles.stream().limit(OBSTACLES_MAX).toList())
         .build();
+  }
+
+  /// Returns the ids of the containers for which the request has not taken effect.
+  public Set<String> findOpenContainers(ClusterState state) {
+    return findContainers(state).map(each -> each.report().getId()).collect(toSet());
+  }
+
+  /// Whether a ready node has yet to apply a decision about one of its containers.
+  public static boolean awaitsNodes(ClusterState state) {
+    return state.nodes().values().stream()
+        .filter(NodeStates::isReady)
+        .anyMatch(node ->
+            node.getDescription().getUnconfirmedContainersList().stream()
+                .anyMatch(report -> new StandaloneContainer(node, report).decision().isPresent()));
+  }
+
+  private Stream<StandaloneContainer> findContainers(ClusterState state) {
+    var refs = request.getServicesList();
+    return StandaloneContainer.unconfirmed(state).stream()
+        .filter(each -> request.getNamesCount() == 0)
+        .filter(each -> refs.isEmpty() || refs.contains(each.name()))
+        .filter(each -> request.getClose() || each.decision().isEmpty());
+  }
+
+  private List<StandaloneContainer> findUndecided(ClusterState state) throws Rejection {
+    var found = findContainers(state).toList();
+    for (var ref : request.getServicesList()) {
+      if (StandaloneContainer.isName(ref)
+          && found.stream().noneMatch(each -> each.name().equals(ref))) {
+        throw Rejection.precondition(
+            "no container %s waits for a decision: \"skein swarm exceptions\" lists them", ref);
+      }
+    }
+    return found.stream().filter(each -> each.decision().isEmpty()).toList();
   }
 
   private List<ServiceSettlement> plan(ClusterState state) throws Rejection {
@@ -90,8 +148,10 @@ public record SettleExceptions(SettleExceptionsRequest request, boolean isContin
   private Collection<Service> findServices(ClusterState state) throws Rejection {
     var named = new LinkedHashSet<Service>();
     for (var ref : request.getServicesList()) {
-      named.add(ObjectLookup.service(state, ref));
+      if (!StandaloneContainer.isName(ref)) {
+        named.add(ObjectLookup.service(state, ref));
+      }
     }
-    return named.isEmpty() ? state.services().values() : named;
+    return request.getServicesCount() == 0 ? state.services().values() : named;
   }
 }

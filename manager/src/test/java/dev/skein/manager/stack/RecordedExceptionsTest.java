@@ -281,6 +281,35 @@ class RecordedExceptionsTest extends ReviewedStack {
   }
 
   @Test
+  void aStandaloneContainerIsListedUntilItIsConfirmedOrItsNodeHasClosedIt() throws Rejection {
+    migrate();
+    editNode(node -> {
+      node.addUnconfirmedContainersBuilder().setId("1").setName("db").setPublishes(true);
+      node.addUnconfirmedContainersBuilder().setId("2").setName("tool").setExempt(true);
+    });
+    assertThat(listed(true)).containsExactly("a/db published-ports", "a/tool metadata,ports");
+    assertThat(problems().getFirst().getText()).contains("2 standalone containers: a/db");
+    assertThatThrownBy(() -> carryOut(settling(false, "a/typo"))).hasMessageContaining("a/typo");
+
+    carryOut(settling(false, "a/tool"));
+    assertThat(carryOut(settling(true)).losses())
+        .singleElement()
+        .matches(loss -> loss.getNeedsConsent() && loss.getText().contains("a/db"));
+
+    assertThat(world.state().node("a").getContainerSettlementsList())
+        .extracting(each -> each.getId() + " " + each.getClose())
+        .containsExactly("2 false", "1 true");
+    var result = new SettleExceptions(settling(true).request(), true, world.now());
+    assertThat(result.preview(world.state()).getRemaining()).isOne();
+    assertThat(SettleExceptions.awaitsNodes(world.state())).isTrue();
+    assertThat(problems()).hasSize(1);
+
+    editNode(NodeDescription.Builder::clearUnconfirmedContainers);
+    assertThat(result.preview(world.state()).getRemaining()).isZero();
+    assertThat(problems()).isEmpty();
+  }
+
+  @Test
   void aChangeOfModeConfirmsNothing() throws Rejection {
     deployed();
     migrate();

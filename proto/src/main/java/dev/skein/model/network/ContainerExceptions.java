@@ -2,13 +2,18 @@ package dev.skein.model.network;
 
 import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.TaskFirewallPolicy;
+import dev.skein.proto.v1.UnconfirmedContainer;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /// The [FirewallExceptions] of a standalone container, which has them in a label. Pure.
 public final class ContainerExceptions {
   /// Its value lists the exceptions, separated by commas. An image's label has no effect.
   public static final String LABEL = "skein.task-firewall-allow";
+
+  /// How many unconfirmed containers a node reports at a time.
+  public static final int REPORTED_MAX = 100;
 
   private ContainerExceptions() {}
 
@@ -50,6 +55,42 @@ public final class ContainerExceptions {
     return mode == TaskFirewallMode.PENDING && !container.getConfig().containsLabels(LABEL)
         ? upgrade(container.toBuilder().clearPredatesFirewallDefaults().build(), false)
         : container.toBuilder().setPredatesFirewallDefaults(false).build();
+  }
+
+  /// Describes the access that a container keeps from before the upgrade, unless it has none or an
+  /// admin has confirmed it.
+  public static Optional<UnconfirmedContainer> unconfirmed(ContainerInfo record) {
+    var networks = record.getNetworkSettings();
+    var isExempt = !of(record).isEmpty();
+    var publishes = record.getHostConfig().getPortBindingsCount() > 0;
+    if (!record.getPredatesFirewallDefaults()
+        || record.getExceptionsConfirmed()
+        || networks.containsNetworks(Networks.HOST)
+        || networks.containsNetworks(Networks.NONE)
+        || !(isExempt || publishes)) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        UnconfirmedContainer.newBuilder()
+            .setId(record.getId())
+            .setName(record.getName().replaceFirst("^/", ""))
+            .setExempt(isExempt)
+            .setPublishes(publishes)
+            .build());
+  }
+
+  /// Closes or confirms a container's [#unconfirmed] access. Returns any other record unchanged.
+  public static ContainerInfo settle(ContainerInfo record, boolean close) {
+    if (unconfirmed(record).isEmpty()) {
+      return record;
+    }
+    var settled = record.toBuilder();
+    if (close) {
+      settled.setPredatesFirewallDefaults(false).getConfigBuilder().removeLabels(LABEL);
+    } else {
+      settled.setExceptionsConfirmed(true);
+    }
+    return settled.build();
   }
 
   /// Marks a record of release 0.9.0 or earlier, and labels it with the access that the container

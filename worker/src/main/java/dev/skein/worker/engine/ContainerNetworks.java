@@ -59,6 +59,11 @@ public final class ContainerNetworks {
     this.describe = describe;
   }
 
+  /// Sends the node's description to the managers.
+  void describeNode() {
+    describe.run();
+  }
+
   /// What this node asks of the managers now.
   public List<ContainerNetwork> requests() {
     return asked.values().stream().flatMap(List::stream).toList();

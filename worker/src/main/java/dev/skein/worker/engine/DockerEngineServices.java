@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
 public final class DockerEngineServices {
   private final ContainerNetworks networks;
   private final NodeContainers containers;
+  private final ContainerSettlements settlements;
   private final ExecService execs;
   private final List<BindableService> services;
   private volatile Function<String, @Nullable WorkerTask> tasks = _ -> null;
@@ -40,6 +41,7 @@ public final class DockerEngineServices {
       InstantSource clock) {
     this.networks = networks;
     containers = new NodeContainers(directory, runtime, networks, id -> tasks.apply(id), clock);
+    settlements = new ContainerSettlements(containers, networks::describeNode);
     runtime.access().use(containers, socket);
     execs = new ExecService(containers, runtimes, clock);
     services = List.of(new ContainerService(containers, clock), execs);
@@ -50,9 +52,16 @@ public final class DockerEngineServices {
     return services;
   }
 
-  /// Adds the networks that one-off containers ask for.
+  /// Adds the networks that one-off containers ask for, and the containers that wait for an admin's
+  /// decision.
   public void describe(NodeDescription.Builder description) {
     description.addAllContainerNetworks(networks.requests());
+    description.addAllUnconfirmedContainers(containers.unconfirmed());
+  }
+
+  /// Retries the decisions about containers' exceptions that have failed. Does not block.
+  public void retrySettlements() {
+    settlements.applyPending();
   }
 
   /// Reads the one-off containers of an earlier daemon.
@@ -67,7 +76,12 @@ public final class DockerEngineServices {
   public void attach(Agent agent) {
     tasks = agent::task;
     agent.hooks().onExec(execs::accept);
-    agent.hooks().onNode(networks::nodeChanged);
+    agent
+        .hooks()
+        .onNode(node -> {
+          networks.nodeChanged(node);
+          settlements.follow(node.getContainerSettlementsList());
+        });
     agent.hooks().onHealth(containers::healthChanged);
     containers.adopt();
   }

@@ -7,6 +7,7 @@ import dev.skein.proto.v1.ContainerInfo;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NetworkSettings;
 import dev.skein.proto.v1.TaskStatus;
+import dev.skein.proto.v1.UnconfirmedContainer;
 import dev.skein.worker.agent.health.OneOffHealthChecks;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.local.BlockingCalls;
@@ -117,6 +118,11 @@ final class NodeContainers implements ContainerAccess.Listener {
   OneOffContainers oneOffs() throws InterruptedException {
     adopted.await();
     return oneOffs;
+  }
+
+  /// See [OneOffContainers#unconfirmed].
+  List<UnconfirmedContainer> unconfirmed() {
+    return oneOffs.unconfirmed();
   }
 
   OneOffRuns runs() {

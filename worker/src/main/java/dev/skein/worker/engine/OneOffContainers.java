@@ -12,10 +12,12 @@ import dev.skein.model.network.ContainerExceptions;
 import dev.skein.model.network.Networks;
 import dev.skein.model.service.Defaults;
 import dev.skein.proto.v1.ContainerInfo;
+import dev.skein.proto.v1.ContainerSettlement;
 import dev.skein.proto.v1.ContainerState;
 import dev.skein.proto.v1.Health;
 import dev.skein.proto.v1.HostConfig;
 import dev.skein.proto.v1.NetworkSettings;
+import dev.skein.proto.v1.UnconfirmedContainer;
 import dev.skein.worker.local.BlockingCalls;
 import dev.skein.worker.runtime.RuntimeRejection;
 import dev.skein.worker.runtime.container.ContainerAccess;
@@ -26,6 +28,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -100,6 +103,30 @@ final class OneOffContainers {
     } catch (IOException e) {
       LOG.warn("cannot store the exceptions of {}: {}", container.getId(), e.getMessage());
     }
+  }
+
+  /// Returns the containers that wait for an admin's decision, by name. Does not block.
+  List<UnconfirmedContainer> unconfirmed() {
+    return records.values().stream()
+        .flatMap(record -> ContainerExceptions.unconfirmed(record).stream())
+        .sorted(Comparator.comparing(UnconfirmedContainer::getName))
+        .limit(ContainerExceptions.REPORTED_MAX)
+        .toList();
+  }
+
+  /// Applies an admin's decision, at once if the container runs.
+  void settle(ContainerSettlement decision)
+      throws IOException, RuntimeRejection, InterruptedException {
+    var id = decision.getId();
+    change(
+        id,
+        _ -> {
+          var settled = ContainerExceptions.settle(record(id), decision.getClose());
+          save(settled);
+          if (networks.hasNamespace(id)) {
+            networks.node().setFirewallPolicy(id, OneOffNetworks.policy(settled));
+          }
+        });
   }
 
   static boolean holdsNetworks(ContainerInfo record) {

@@ -71,6 +71,24 @@ final class ContainerExceptionsTest {
     }
   }
 
+  @Test
+  void anAdminsDecisionEndsOrKeepsTheAccessFromBeforeTheUpgradeForGood() {
+    var old = ContainerExceptions.upgrade(publishing("127.0.0.1"), false);
+    var fresh = ContainerExceptions.created(publishing("127.0.0.1"), TaskFirewallMode.ON);
+    var closed = ContainerExceptions.settle(old, true);
+    var confirmed = ContainerExceptions.settle(old, false);
+
+    assertThat(ContainerExceptions.unconfirmed(old).orElseThrow())
+        .matches(report -> report.getExempt() && report.getPublishes());
+    assertThat(OneOffNetworks.policy(closed)).isEqualTo(OneOffNetworks.policy(fresh));
+    assertThat(OneOffNetworks.policy(confirmed)).isEqualTo(OneOffNetworks.policy(old));
+    for (var settled : List.of(closed, confirmed, fresh)) {
+      assertThat(ContainerExceptions.unconfirmed(settled)).isEmpty();
+      assertThat(ContainerExceptions.upgrade(settled, false)).isEqualTo(settled);
+      assertThat(ContainerExceptions.settle(settled, true)).isEqualTo(settled);
+    }
+  }
+
   private static ContainerInfo publishing(String address) {
     var bindings = PortBindings.newBuilder();
     bindings.addElementsBuilder().setHostIp(address).setHostPort("15432");

@@ -27,7 +27,7 @@ final class SwarmExceptionsCommand {
             "List the services' firewall exceptions, and the ways around their access control."
                 + " An upgrade records the access that services had as unconfirmed exceptions:"
                 + " confirm keeps them, and close removes them. Without SERVICE, both apply to all"
-                + " services.")
+                + " services and standalone containers. Name a container as NODE/NAME.")
         .flags(ListingFlags.FORMAT, Confirmation.STRICT, Confirmation.ACCEPT_LOSSES)
         .examples(
             "skein swarm exceptions",
@@ -65,7 +65,8 @@ final class SwarmExceptionsCommand {
                 UserText.count(response.getSettled(), "exception")));
     if (response.getRemaining() > 0) {
       throw new FailureException(
-          UserText.count(response.getRemaining(), "exception") + " could not be closed.");
+          UserText.count(response.getRemaining(), "exception")
+              + (closes ? " could not be closed." : " could not be confirmed."));
     }
     return ExitCode.SUCCESS;
   }

@@ -419,6 +419,7 @@ public final class DispatcherCore {
     } else if (session != null
         && (!before.getSpec().equals(after.getSpec())
             || before.getRole() != after.getRole()
+            || !before.getContainerSettlementsList().equals(after.getContainerSettlementsList())
             || !before.getContainerAttachmentsList().equals(after.getContainerAttachmentsList()))) {
       sessions.send(session, DispatcherMessage.newBuilder().setNode(after));
       followRouteNodes(session);

@@ -7,6 +7,7 @@ import dev.skein.manager.session.feed.ReportSanitizer;
 import dev.skein.manager.vm.session.VmReportSanitizer;
 import dev.skein.manager.volume.session.VolumeReportSanitizer;
 import dev.skein.model.code.ReleasedSentences;
+import dev.skein.model.network.ContainerExceptions;
 import dev.skein.model.network.Lans;
 import dev.skein.model.node.NodeConditions;
 import dev.skein.proto.v1.Capability;
@@ -127,6 +128,17 @@ record NodeReportSanitizer(ReportSanitizer intake) {
           .addAllClosedToProxy(spans(told.getFirewall().getClosedToProxyList()))
           .setForbidden(told.getFirewall().getForbidden());
     }
+    told.getUnconfirmedContainersList().stream()
+        .filter(each -> each.getId().matches("\\w{1,64}"))
+        .filter(each -> each.getName().matches("[\\w.-]{1,128}"))
+        .limit(ContainerExceptions.REPORTED_MAX)
+        .forEach(each ->
+            taken
+                .addUnconfirmedContainersBuilder()
+                .setId(each.getId())
+                .setName(each.getName())
+                .setExempt(each.getExempt())
+                .setPublishes(each.getPublishes()));
     if (told.hasHostFirewall()) {
       taken.setHostFirewall(HostFirewallSanitizer.sanitize(told.getHostFirewall()));
     }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.plan.World;
 import dev.skein.manager.session.feed.ReportSanitizer;
+import dev.skein.model.network.ContainerExceptions;
 import dev.skein.proto.v1.NodeDescription;
 import dev.skein.state.StateLimits;
 import org.junit.jupiter.api.Test;
@@ -30,14 +31,19 @@ final class LargestNodeTest {
           .setContainerId("%064d".formatted(i))
           .setTarget("a")
           .addNames("");
+      told.addUnconfirmedContainersBuilder().setId("%064d".formatted(i)).setName("n".repeat(128));
     }
     var taken = new NodeReportSanitizer(new ReportSanitizer()).description(told.build());
 
     var world = new World().node("n1", node -> node.setDescription(taken)).settle();
 
-    var node = requireNonNull(world.state().node("n1"));
+    var node = requireNonNull(world.state().node("n1")).toBuilder();
+    assertThat(taken.getUnconfirmedContainersList()).hasSize(ContainerExceptions.REPORTED_MAX);
+    for (var container : taken.getUnconfirmedContainersList()) {
+      node.addContainerSettlementsBuilder().setId(container.getId()).setClose(true);
+    }
     assertThat(node.getContainerAttachmentsList()).isNotEmpty();
-    assertThat(node.getSerializedSize())
+    assertThat(node.build().getSerializedSize())
         .isLessThan(StateLimits.BYTES_PER_OBJECT - SPEC_AND_CLAIMS_BYTES);
   }
 }

@@ -150,7 +150,8 @@ final class NodeChecker {
 
   private void askContainerd(String known) {
     try {
-      if (!containers.describe().missing().equals(known)) {
+      var _ = containers.describe();
+      if (!containers.lastMissing().equals(known)) {
         changed.run();
       }
     } finally {

@@ -29,7 +29,10 @@ final class ClosingLosses {
 
   private ClosingLosses() {}
 
-  static List<Loss> of(ClusterState state, List<ServiceSettlement> settlements, List<StandaloneContainer> containers) {
+  static List<Loss> of(
+      ClusterState state,
+      List<ServiceSettlement> settlements,
+      List<StandaloneContainer> containers) {
     var firewalls = new BypassedFirewalls(state);
     var ports = new ArrayList<Loss>();
     for (var settlement : settlements) {
@@ -61,7 +64,8 @@ final class ClosingLosses {
         ofTasks(
             settlements,
             FirewallExceptions.PORTS,
-            "the internal ports of replicas, which Prometheus scrapes, and to ports behind 127.0.0.1"));
+            "the internal ports of replicas, which Prometheus scrapes, and to ports behind"
+                + " 127.0.0.1"));
     losses.addAll(
         ofContainers(
             containers,
@@ -79,7 +83,13 @@ final class ClosingLosses {
             .toList();
     return names.isEmpty()
         ? List.of()
-        : List.of(Losses.of(LossType.LOSS_TYPE_ACCESS, "", "the standalone containers %s %s", UserText.some(names, NAMES_MAX), effect));
+        : List.of(
+            Losses.of(
+                LossType.LOSS_TYPE_ACCESS,
+                "",
+                "the standalone containers %s %s",
+                UserText.some(names, NAMES_MAX),
+                effect));
   }
 
   private static List<Loss> unpublished(ServiceSettlement settlement) {

@@ -83,7 +83,8 @@ public final class ExceptionListing {
   private static String describe(String exception, Service service) {
     return switch (exception) {
       case FirewallExceptions.METADATA -> "tasks reach the cloud's metadata service";
-      case FirewallExceptions.PORTS -> "tasks reach unprotected internal ports, also behind 127.0.0.1";
+      case FirewallExceptions.PORTS ->
+          "tasks reach unprotected internal ports, also behind 127.0.0.1";
       default ->
           ServiceExceptions.applies(exception, service.getSpec(), service)
               ? "the port bypasses the host firewall"

@@ -68,7 +68,9 @@ public record SettleExceptions(SettleExceptionsRequest request, boolean isContin
       changes.add(ChangeSets.update(settlement.after()));
     }
     var losses =
-        request.getClose() && !isContinued ? ClosingLosses.of(state, settlements, containers) : List.<Loss>of();
+        request.getClose() && !isContinued
+            ? ClosingLosses.of(state, settlements, containers)
+            : List.<Loss>of();
     return new AdmissionResult("", changes, Losses.texts(losses), losses);
   }
 

@@ -9,6 +9,7 @@ import static dev.skein.node.support.Findings.warning;
 import com.sun.management.UnixOperatingSystemMXBean;
 import dev.skein.common.time.Wait;
 import dev.skein.host.file.DiskSpace;
+import dev.skein.model.container.ContainerSettingRules;
 import dev.skein.model.node.NodePorts;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.RuntimeKind;
@@ -188,7 +189,7 @@ final class DoctorHostChecks {
       // The node may never need them. A backup or a task that lacks them is a finding of its own.
       return skipped(check, reason);
     }
-    if (isContainerd && hasContainers) {
+    if (isContainerd && hasContainers && !reason.equals(ContainerSettingRules.APPARMOR_MISSING)) {
       return failure(
           check, reason + ". Run \"systemctl restart containerd\"; containers keep running.");
     }

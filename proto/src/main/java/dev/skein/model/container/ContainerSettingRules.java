@@ -70,6 +70,11 @@ public final class ContainerSettingRules {
 
   private static final Pattern JSON_PLACE = Pattern.compile(" at line \\d+ column \\d+");
 
+  /// Why a node with a working containerd lacks the container capability.
+  public static final String APPARMOR_MISSING =
+      "the kernel enforces AppArmor, but the node lacks apparmor_parser: install the package"
+          + " apparmor";
+
   private ContainerSettingRules() {}
 
   private static List<String> words(String text) {

@@ -216,9 +216,17 @@ public final class ReadScope {
   }
 
   private Node withoutForeign(Node node) {
-    var shown = node.toBuilder().clearContainerAttachments().clearContainerSettlements().clearVolumeClaims();
+    var shown =
+        node.toBuilder()
+            .clearContainerAttachments()
+            .clearContainerSettlements()
+            .clearVolumeClaims();
     if (node.hasDescription()) {
-      shown.getDescriptionBuilder().clearContainerNetworks().clearUnconfirmedContainers().clearVolumes();
+      shown
+          .getDescriptionBuilder()
+          .clearContainerNetworks()
+          .clearUnconfirmedContainers()
+          .clearVolumes();
     }
     node.getVolumeClaimsList().stream()
         .filter(claim -> seesAll() || sees(state.serviceByName(claim.getService())))

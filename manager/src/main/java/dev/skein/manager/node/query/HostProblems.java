@@ -8,6 +8,7 @@ import dev.skein.manager.plan.RecordedWait;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.ProblemRecords;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.model.container.ContainerSettingRules;
 import dev.skein.model.node.ClockSkew;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
@@ -78,8 +79,11 @@ public final class HostProblems {
     }
     var name = NodeNames.of(node);
     var cause = "Node %s can't start or stop containers: %s.".formatted(name, reason);
-    var repair =
-        "Run \"systemctl restart containerd\" on %s; containers keep running.".formatted(name);
+    var command =
+        reason.equals(ContainerSettingRules.APPARMOR_MISSING)
+            ? "Install the package apparmor"
+            : "Run \"systemctl restart containerd\"";
+    var repair = "%s on %s; containers keep running.".formatted(command, name);
     return Optional.of(
         Problems.failing(PROBLEM_TYPE_RUNTIME_DOWN, "node", name, cause, repair).build());
   }

@@ -165,6 +165,9 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
     if (!missing.isEmpty()) {
       return new RuntimeDescription(missing, List.of());
     }
+    if (appArmor.lacksParser(!isInUse)) {
+      return new RuntimeDescription(ContainerSettingRules.APPARMOR_MISSING, List.of());
+    }
     var features = new ArrayList<>(services.containment().features());
     features.removeIf(feature -> feature.name().equals(CgroupFeature.PROCESS_TREE));
     features.add(new CgroupFeature(CgroupFeature.PROCESS_TREE, true, "a pid namespace"));

@@ -111,6 +111,17 @@ public final class AppArmor {
     }
   }
 
+  /// Whether [#confine] would reject containers because the parser is not installed. Starts no
+  /// program.
+  ///
+  /// @param isNew whether the node has had no container, and so will [#require] the profile
+  public boolean lacksParser(boolean isNew) {
+    return !Files.exists(root.resolve(PARSER))
+        && isEnforced()
+        && (isNew || Files.exists(requiredMark))
+        && !isListed();
+  }
+
   /// Why this node's containers lack the current profile, although the kernel enforces AppArmor.
   public Optional<String> warning() {
     return Optional.ofNullable(failure).filter(_ -> isEnforced());

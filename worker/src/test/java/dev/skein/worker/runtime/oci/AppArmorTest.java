@@ -81,6 +81,22 @@ final class AppArmorTest {
   }
 
   @Test
+  void aNodeKnowsBeforeItsFirstContainerThatItLacksTheParser() throws Exception {
+    var appArmor = startDaemon();
+    assertThat(appArmor.lacksParser(true)).isTrue();
+    assertThat(appArmor.lacksParser(false)).as("it has always run without").isFalse();
+
+    appArmor.require();
+    assertThat(appArmor.lacksParser(false)).isTrue();
+    write(PROFILES, "skein-default (enforce)\n");
+    assertThat(appArmor.lacksParser(false)).as("the kernel still has the profile").isFalse();
+
+    write(PROFILES, "");
+    installWorkingParser();
+    assertThat(appArmor.lacksParser(true)).isFalse();
+  }
+
+  @Test
   void anUpgradedNodeRunsWithoutTheProfileOnlyUntilItFirstLoads() throws Exception {
     var appArmor = startDaemon();
     assertThat(isConfined(appArmor)).isFalse();
@@ -130,6 +146,7 @@ final class AppArmorTest {
     appArmor.require();
     write(file, text);
 
+    assertThat(appArmor.lacksParser(true)).isFalse();
     assertThat(isConfined(appArmor)).isFalse();
     assertThat(appArmor.warning()).isEmpty();
   }

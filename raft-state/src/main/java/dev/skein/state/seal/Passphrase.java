@@ -94,7 +94,7 @@ public final class Passphrase {
   /// @param repositoryId restic's random id, which serves as the salt
   public String deriveWorkerPassword(String repositoryId) {
     // This salt is longer than that of any backup, so the result is never a backup's key.
-    var salt = ("skein worker key of " + repositoryId).getBytes(StandardCharsets.UTF_8);
+    var salt = ("skein-worker-key:" + repositoryId).getBytes(StandardCharsets.UTF_8);
     return HexFormat.of().formatHex(derive(forms.getFirst(), salt), 0, Keyring.KEY_BYTES);
   }
 

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.TaskFirewallMode;
+import dev.skein.proto.v1.HostFirewallPolicy;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.TaskFirewallPolicy;
@@ -109,6 +110,7 @@ final class RestartTest {
         TaskFirewallPolicy.newBuilder()
             .addProtectedTargets("80/tcp")
             .setExceptionsRecorded(true)
+            .setHostFirewall(HostFirewallPolicy.getDefaultInstance())
             .build();
     lab.await("the policy", () -> policy.equals(worker.network.policies.get("t1")));
     assertThat(worker.network.firewallMode).isEqualTo(TaskFirewallMode.OFF);

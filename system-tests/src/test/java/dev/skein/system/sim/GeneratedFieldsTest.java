@@ -100,7 +100,7 @@ class GeneratedFieldsTest {
         "NodeDescription.",
         """
         engine.engine_version capabilities.reason firewall host.busy_ports host.networks
-        host.reserved_ports.id unconfirmed_containers
+        host.reserved_ports.id host_firewall unconfirmed_containers
         host.other_docker_socket checks.conditions.second_disk outdated_volumes\
         """);
     exempt("only the leader sets it", "NodeDescription.checks.conditions.", "since until");

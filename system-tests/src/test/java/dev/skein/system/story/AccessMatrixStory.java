@@ -82,7 +82,7 @@ abstract class AccessMatrixStory extends ContainerLabStory {
       exceptions' review | ADMIN  | swarm exceptions confirm                            | Confirmed
       exception's removal | OWNER | service update -d --task-firewall-allow-rm metadata news_web |
       node               | ADMIN  | node update --availability active w1                |
-      cluster settings   | ADMIN  | swarm update --task-firewall=false                  |
+      cluster settings   | ADMIN  | swarm update --task-history-limit 5                 |
       join token         | ADMIN  | swarm join-token -q manager                         | TKN
       users' tokens      | ADMIN  | token create ADMIN                                  |
       audit log          | ADMIN  | audit                                               | OWNER

@@ -76,8 +76,9 @@ final class ReleasedDataStoryTest {
   private static final Pattern PULLED =
       Pattern.compile("image/[\\w:]+\\.(Created|Size|VirtualSize)");
 
-  /// The migration records old defaults and exceptions on the services.
-  private static final Pattern REWRITTEN = Pattern.compile("service/\\w+\\.(Version|UpdatedAt)");
+  /// The upgrade records old defaults and exceptions on services, and keys on repositories.
+  private static final Pattern REWRITTEN =
+      Pattern.compile("(service|repository)/\\w+\\.(Version|UpdatedAt)");
 
   private final List<TestNode> started = new ArrayList<>();
 

@@ -284,7 +284,10 @@ final class RecoveryStoryTest {
     var renewed = Files.writeString(directory.resolve("renewed"), "a renewed password").toString();
     var restic = "restic --no-cache -r ? -p ? key add --new-password-file ?";
     var variables = RepositoryCheck.s3Variables(ByteString.copyFromUtf8(S3Server.KEYS));
-    Command.run(manager().inside(words(restic, MOVED, password, renewed)), variables).ok();
+    var addKey = manager().inside(words(restic, MOVED, password, renewed));
+    Await.soon(
+        "the backup's retention has unlocked the repository",
+        () -> Command.run(addKey, variables).ok());
     ok("secret create renewed ?", renewed);
     assertThat(skein("volume repository update --password-secret renewed cloud").ok().err())
         .contains("Keep the previous password");

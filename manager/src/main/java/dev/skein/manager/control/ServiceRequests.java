@@ -23,6 +23,7 @@ import dev.skein.proto.v1.ExplainServiceResponse;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.RemoveServiceResponse;
 import dev.skein.proto.v1.ServiceConvergence;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UpdateServiceResponse;
 import dev.skein.proto.v1.UserRole;
@@ -47,15 +48,7 @@ record ServiceRequests(
     InstantSource clock) {
   CompletableFuture<CreateServiceResponse> create(CreateServiceRequest request) {
     var creation = new Mutation.CreateService(request, ids.next(), clock.instant());
-    var isAdmin = Principals.has(Principals.CURRENT.get(), UserRole.USER_ROLE_ADMIN);
-    var context = Context.current();
-    return findData(creation, isAdmin)
-        .thenComposeAsync(
-            found ->
-                mutations.submit(
-                    creation,
-                    (state, admitted) -> found.amend(state, request.getSpec(), admitted, isAdmin)),
-            context::run)
+    return submit(creation, request.getSpec())
         .thenApply(done ->
             CreateServiceResponse.newBuilder()
                 .setId(done.admitted().id())
@@ -64,11 +57,26 @@ record ServiceRequests(
                 .build());
   }
 
+  /// Submits a mutation that brings this spec, with what the nodes have for the mounts that it
+  /// adds.
+  private CompletableFuture<MutationExecutor.Done> submit(Mutation mutation, ServiceSpec spec) {
+    var isAdmin = isAdmin();
+    return findData(mutation, spec)
+        .thenComposeAsync(
+            found ->
+                mutations.submit(
+                    mutation, (state, admitted) -> found.amend(state, spec, admitted, isAdmin)),
+            Context.current()::run);
+  }
+
+  private static boolean isAdmin() {
+    return Principals.has(Principals.CURRENT.get(), UserRole.USER_ROLE_ADMIN);
+  }
+
   /// Nodes inspect the mounts as root, so only an admin's request may ask them before it is
   /// admitted.
-  private CompletableFuture<FoundData> findData(Mutation.CreateService creation, boolean isAdmin) {
-    var spec = creation.request().getSpec();
-    if (isAdmin || spec.getTaskTemplate().getContainerSpec().getMountsCount() == 0) {
+  private CompletableFuture<FoundData> findData(Mutation mutation, ServiceSpec spec) {
+    if (isAdmin() || spec.getTaskTemplate().getContainerSpec().getMountsCount() == 0) {
       return FoundData.ask(store.state(), List.of(spec), questions);
     }
     return store
@@ -76,7 +84,7 @@ record ServiceRequests(
         .thenComposeAsync(
             state -> {
               try {
-                var _ = mutations.dryRun(state, creation);
+                var _ = mutations.dryRun(state, mutation);
                 return FoundData.ask(state, List.of(spec), questions);
               } catch (Rejection _) {
                 // The submission repeats the refusal, or finds the receipt of an earlier attempt.
@@ -88,8 +96,7 @@ record ServiceRequests(
 
   CompletableFuture<UpdateServiceResponse> update(UpdateServiceRequest request) {
     var dropped = Protections.droppedBy(Consent.CURRENT.get());
-    return mutations
-        .submit(new Mutation.UpdateService(request, dropped, clock.instant()))
+    return submit(new Mutation.UpdateService(request, dropped, clock.instant()), newSpec(request))
         .thenApply(done ->
             UpdateServiceResponse.newBuilder()
                 .setVersion(done.version())
@@ -101,8 +108,18 @@ record ServiceRequests(
   UpdateServiceResponse preview(UpdateServiceRequest request)
       throws StatusException, InterruptedException {
     var update = new Mutation.UpdateService(request, clock.instant());
-    var admitted = mutations.dryRun(UnaryResponse.await(store.read()), update);
+    var spec = newSpec(request);
+    var found = UnaryResponse.await(findData(update, spec));
+    var state = UnaryResponse.await(store.read());
+    var admitted = found.amend(state, spec, mutations.dryRun(state, update), isAdmin());
     return UpdateServiceResponse.newBuilder().addAllWarnings(admitted.warnings()).build();
+  }
+
+  /// A rollback or a promotion ignores the spec that its request carries.
+  private static ServiceSpec newSpec(UpdateServiceRequest request) {
+    return request.getRollback() || request.getPromote()
+        ? ServiceSpec.getDefaultInstance()
+        : request.getSpec();
   }
 
   CompletableFuture<RemoveServiceResponse> remove(RemoveServiceRequest request) {

@@ -102,27 +102,29 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
     return added;
   }
 
-  /// Sends the replicas of a service that is created on its own to their data, and adds the losses
-  /// of those that would start without it.
+  /// Sends the replicas of a service that is created or updated on its own to their data, and adds
+  /// the losses of those that would start without it.
   ///
-  /// @param mayTie whether the user's change may include nodes
+  /// @param isAdmin whether the user's change may include nodes
   public AdmissionResult amend(
-      ClusterState state, ServiceSpec spec, AdmissionResult created, boolean mayTie) {
+      ClusterState state, ServiceSpec spec, AdmissionResult admitted, boolean isAdmin) {
     if (answers.isEmpty()) {
-      return created;
+      return admitted;
     }
+    // An update that abandons or moves volumes has its own changes of the nodes' claims.
+    var mayTie = isAdmin && admitted.changes().stream().noneMatch(it -> it.getUpdate().hasNode());
     // Docker's client creates a stack's services one by one, so an earlier one may have just
     // written the files.
     Predicate<Added> ties =
         added -> mayTie && added.writes && !SharedVolumes.spreads(spec) && !isKnown(state, added);
     var verdict = new Verdict(state, List.of(spec), ties);
-    var warnings = new ArrayList<>(created.warnings());
+    var warnings = new ArrayList<>(admitted.warnings());
     warnings.addAll(verdict.warnings);
     warnings.addAll(Losses.texts(verdict.losses));
-    var losses = new ArrayList<>(created.losses());
+    var losses = new ArrayList<>(admitted.losses());
     losses.addAll(verdict.losses);
-    var changes = mayTie ? verdict.withNodes(created.changes()) : created.changes();
-    return new AdmissionResult(created.id(), changes, warnings, losses);
+    var changes = mayTie ? verdict.withNodes(admitted.changes()) : admitted.changes();
+    return new AdmissionResult(admitted.id(), changes, warnings, losses);
   }
 
   /// Whether a service mounts the path or has left a claim to it, so that the rules for claims

@@ -25,7 +25,9 @@ import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.ChangeSet;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.DataSources;
 import dev.skein.proto.v1.DeployStackRequest;
+import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.EventsRequest;
 import dev.skein.proto.v1.GetRequest;
 import dev.skein.proto.v1.LeadNodeRequest;
@@ -48,6 +50,7 @@ import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.Version;
+import dev.skein.proto.v1.VolumeAnswer;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterBackup;
 import dev.skein.state.ClusterState;
@@ -81,6 +84,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -105,6 +109,9 @@ class ControlServiceTest {
   private final RacyStore store = new RacyStore();
   private final List<String> successors = new CopyOnWriteArrayList<>();
   private final List<String> askedNodes = new CopyOnWriteArrayList<>();
+  private final Map<String, DataSources> dataOfNodes = new ConcurrentHashMap<>();
+  private final VolumeQueries questions =
+      new VolumeQueries(this::answer, new IdSource(new Random(1)));
   private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
   private final EventLog events = new EventLog(store, InstantSource.fixed(NOW));
   private @Nullable Server server;
@@ -144,6 +151,15 @@ class ControlServiceTest {
     }
   }
 
+  /// A node without an entry in [#dataOfNodes] has no session.
+  private CompletableFuture<Boolean> answer(String node, DispatcherMessage message) {
+    askedNodes.add(node);
+    var found = dataOfNodes.get(node);
+    var answer = VolumeAnswer.newBuilder().setId(message.getVolumeQuestion().getId());
+    return CompletableFuture.completedFuture(
+        found != null && questions.deliver(node, answer.setFound(found).build()));
+  }
+
   @BeforeEach
   void serve() throws IOException {
     store.store.commit(
@@ -170,12 +186,7 @@ class ControlServiceTest {
             },
             new ClusterStats(InstantSource.fixed(NOW)),
             new ProblemTracker(store, Map::of, () -> PEERS, InstantSource.fixed(NOW), () -> 0),
-            new VolumeQueries(
-                (node, _) -> {
-                  askedNodes.add(node);
-                  return CompletableFuture.completedFuture(false);
-                },
-                new IdSource(new Random(1))),
+            questions,
             new IdSource(random),
             InstantSource.fixed(NOW),
             threads);
@@ -266,6 +277,72 @@ class ControlServiceTest {
     request.accept(control());
     assertThat(askedBeforeCommit).containsExactly("m1", "w1");
     assertThat(askedNodes).containsExactly("m1", "w1");
+  }
+
+  /// Creates a service, and returns the update that gives it a mount whose data is on `w1`.
+  private UpdateServiceRequest.Builder addingMount(MountType type, String source) throws Exception {
+    var cluster = Objects.requireNonNull(store.state().cluster()).toBuilder();
+    store.store.commit(
+        ChangeSets.of(
+            NOW, ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.PROGRAM).build())));
+    dataOfNodes.put("m1", DataSources.getDefaultInstance());
+    dataOfNodes.put(
+        "w1", DataSources.newBuilder().addPaths("/srv/pg").addDockerVolumes("pg").build());
+    var spec = ServiceSpec.newBuilder().setName("shop_db").putLabels(Tenant.LABEL, "shop");
+    spec.getTaskTemplateBuilder().getContainerSpecBuilder().setImage("db");
+    control().createService(CreateServiceRequest.newBuilder().setSpec(spec).build());
+    spec.getTaskTemplateBuilder()
+        .getContainerSpecBuilder()
+        .addMountsBuilder()
+        .setType(type)
+        .setSource(source)
+        .setTarget("/data");
+    return UpdateServiceRequest.newBuilder().setRef("shop_db").setSpec(spec);
+  }
+
+  @Test
+  void anUpdateThatAddsABindMountSendsTheServiceToItsFiles() throws Exception {
+    var update = addingMount(MountType.MOUNT_TYPE_BIND, "/srv/pg").build();
+    var goes = "shop_db goes to node beta, which has files in /srv/pg";
+
+    assertThat(control().previewServiceUpdate(update).getWarningsList()).contains(goes);
+    assertThat(control().updateService(update).getWarningsList()).contains(goes);
+
+    assertThat(Objects.requireNonNull(store.state().node("w1")).getVolumeClaimsList())
+        .map(claim -> claim.getService() + " " + claim.getVolume())
+        .containsExactly("shop_db /srv/pg");
+    askedNodes.clear();
+    control().updateService(update);
+    assertThat(askedNodes).as("an update that adds no mount").isEmpty();
+  }
+
+  @Test
+  void anUpdateNeedsConsentToAddAnEmptyVolumeBesideDockersData() throws Exception {
+    var update = addingMount(MountType.MOUNT_TYPE_VOLUME, "pg");
+
+    assertThatThrownBy(() -> control().updateService(update.build()))
+        .hasMessageContaining("--accept-losses data");
+
+    update.getSpecBuilder().putLabels("skein.accept-losses", "data");
+    assertThat(control().updateService(update.build()).getWarningsList())
+        .anyMatch(warning -> warning.startsWith("volume pg starts empty"));
+  }
+
+  @Test
+  void nodesInspectNoPathOfARefusedUpdate() throws Exception {
+    var update = addingMount(MountType.MOUNT_TYPE_BIND, "/srv/pg").build();
+    var deployer =
+        Principal.newBuilder()
+            .setUser("dora")
+            .setRole(UserRole.USER_ROLE_DEPLOYER)
+            .addStacks("shop");
+    var control = control().withInterceptors(Principals.vouching(deployer::build));
+
+    assertThatThrownBy(() -> control.updateService(update))
+        .hasMessageContaining("permission denied");
+    assertThatThrownBy(() -> control.previewServiceUpdate(update))
+        .hasMessageContaining("permission denied");
+    assertThat(askedNodes).isEmpty();
   }
 
   @Test

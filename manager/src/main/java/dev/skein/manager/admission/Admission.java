@@ -132,7 +132,8 @@ public final class Admission {
     }
     var set = ChangeSet.newBuilder().addAllChanges(admitted.changes()).build();
     var after = state.apply(state.index() + 1, List.of(set)).state();
-    // Removals, stops and rollbacks are ways out of an outage, and never need consent.
+    // Removals, stops and rollbacks are ways out of an outage, so their losses are advisory, except
+    // for a bypass that a rollback can't leave out.
     var bringsSpec =
         mutation instanceof Mutation.CreateService
             || (mutation instanceof Mutation.UpdateService(var request, _, _)
@@ -159,11 +160,15 @@ public final class Admission {
       default -> {}
     }
     var reviewed =
-        bringsSpec
-            ? ChangeReview.needingConsent(state, after, Map.of(), List.of())
-            : mutation instanceof Mutation.UpdateCluster
-                ? ChangeReview.ofSettings(state, after)
-                : ChangeReview.of(state, after);
+        switch (mutation) {
+          case Mutation.UpdateCluster _ -> ChangeReview.ofSettings(state, after);
+          case Mutation.UpdateService update when update.request().getRollback() ->
+              ChangeReview.ofRollback(state, after, Map.of());
+          default ->
+              bringsSpec
+                  ? ChangeReview.needingConsent(state, after, Map.of(), List.of())
+                  : ChangeReview.of(state, after);
+        };
     var warnings = new ArrayList<>(admitted.warnings());
     warnings.addAll(Losses.texts(reviewed));
     var losses = new ArrayList<>(admitted.losses());

@@ -3,6 +3,8 @@ package dev.skein.manager.review;
 import dev.skein.common.text.UserText;
 import dev.skein.manager.route.state.Bypass;
 import dev.skein.manager.route.state.Bypasses;
+import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.model.network.Networks;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Service;
@@ -51,6 +53,28 @@ final class BypassLosses {
         .filter(bypass -> earlier.stream().noneMatch(old -> covers(old, bypass)))
         .map(bypass -> ConsentLabels.require(toLoss(spec.getName(), bypass), List.of(changed)))
         .toList();
+  }
+
+  /// Finds the bypasses that a rollback opens by returning a service to the host network. Unlike a
+  /// port, the network can't be left out. An update that has not completed has closed nothing yet.
+  static List<Loss> ofRollback(ClusterState after, ChangedService changed) {
+    var was = changed.was();
+    if (changed.is().getPendingDelete() || (was != null && isStillOnHost(was))) {
+      return List.of();
+    }
+    var spec = changed.is().getSpec();
+    return Bypasses.of(after, spec).stream()
+        .filter(bypass -> bypass.port() == null)
+        .map(bypass -> toLoss(spec.getName(), bypass))
+        .toList();
+  }
+
+  private static boolean isStillOnHost(Service service) {
+    var isUnfinished = UpdateStates.isRolling(service) || UpdateStates.isPaused(service);
+    return Networks.isOnHost(service.getSpec().getTaskTemplate())
+        || (isUnfinished
+            && service.hasPreviousSpec()
+            && Networks.isOnHost(service.getPreviousSpec().getTaskTemplate()));
   }
 
   private static boolean covers(Bypass old, Bypass bypass) {

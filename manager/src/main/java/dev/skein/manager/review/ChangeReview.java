@@ -31,6 +31,23 @@ public final class ChangeReview {
     return losses;
   }
 
+  /// Compares the states around a user's rollback. Only a return to the host network that bypasses
+  /// access control needs consent.
+  ///
+  /// @param dependencies the names of the services that each service waits for
+  public static List<Loss> ofRollback(
+      ClusterState before, ClusterState after, Map<String, Set<String>> dependencies) {
+    var bypasses =
+        ChangedService.between(before, after).stream()
+            .flatMap(service -> BypassLosses.ofRollback(after, service).stream())
+            .toList();
+    var losses =
+        new ArrayList<>(Losses.advisory(needingConsent(before, after, dependencies, List.of())));
+    losses.removeAll(bypasses);
+    losses.addAll(requireConsent(before, bypasses));
+    return losses;
+  }
+
   /// Compares the states around new specs from a user, and marks the losses that need consent.
   ///
   /// @param dependencies the names of the services that each service waits for

@@ -63,11 +63,13 @@ final class DeploymentReview {
         }
       }
     }
-    var pruned = isRollback ? List.<String>of() : Stacks.latest(stack).getRemovalsList();
-    var found =
-        ChangeReview.needingConsent(
-            before, after.state(), dependencies(after.state(), stack), pruned);
-    var losses = new ArrayList<>(isRollback ? Losses.advisory(found) : found);
+    var dependencies = dependencies(after.state(), stack);
+    var pruned = Stacks.latest(stack).getRemovalsList();
+    var losses =
+        new ArrayList<>(
+            isRollback
+                ? ChangeReview.ofRollback(before, after.state(), dependencies)
+                : ChangeReview.needingConsent(before, after.state(), dependencies, pruned));
     for (var running : Stacks.members(before, Kinds.SERVICE, stack.getSpec().getName()).values()) {
       var was = running.getSpec();
       var next = after.state().serviceByName(was.getName());

@@ -1,12 +1,16 @@
 package dev.skein.manager.stack;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.TextFormat;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.review.Losses;
 import dev.skein.manager.route.query.OpenAddresses;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.model.network.Networks;
+import dev.skein.model.review.Consent;
 import dev.skein.model.tunnel.Tunnels;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
@@ -16,6 +20,7 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.TunnelPhase;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.state.ChangeSets;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -197,6 +202,50 @@ class BypassConsentTest extends ReviewedStack {
     commit(admission().rollback(world.state(), request, Set.of(LossType.LOSS_TYPE_BYPASS)));
     finish();
     assertThat(ports()).hasSize(1);
+  }
+
+  @Test
+  void aStacksRollbackToTheHostNetworkNeedsConsent() throws Rejection {
+    setNodeAddresses("10.0.0.");
+    routes("web", "a.test:80");
+    deployed();
+    useContainer();
+    routes("web", PROTECTED);
+    deployed();
+
+    var request = RollbackStackRequest.newBuilder().setName("shop").setRevision(1).build();
+    var losses = admission().rollback(world.state(), request).answer().getLossesList();
+
+    assertThat(bypasses(losses)).singleElement().asString().contains("host network", "password");
+    assertThat(losses).filteredOn(Loss::getNeedsConsent).hasSize(1);
+    assertThat(Losses.texts(losses)).doesNotHaveDuplicates();
+    // A rollback can't add a label.
+    assertThatThrownBy(() -> Losses.requireAccepted(null, losses))
+        .hasMessageEndingWith("add --accept-losses bypass to the skein command");
+    Losses.requireAccepted(Consent.parse("advisory,bypass"), losses);
+  }
+
+  @Test
+  void aServicesRollbackToTheHostNetworkNeedsConsentOnceTheUpdateIsComplete() throws Rejection {
+    setNodeAddresses("10.0.0.");
+    useContainer();
+    spec("web").getTaskTemplateBuilder().addNetworksBuilder().setTarget(Networks.HOST);
+    routes("web", "a.test:80");
+    deployed();
+    carryOut(
+        updating(
+            "web",
+            spec -> {
+              spec.getTaskTemplateBuilder().clearNetworks();
+              routes(spec, PROTECTED);
+            }));
+    world.passWorking(Duration.ofSeconds(1));
+    var during = review(rollingBack("web"));
+    assertThat(during.warnings()).anyMatch(it -> it.contains("the host network lets clients"));
+    assertThat(bypasses(during.losses())).isEmpty();
+
+    world.passWorking(Duration.ofMinutes(2));
+    assertThat(bypasses(review(rollingBack("web")).losses())).hasSize(1);
   }
 
   @Test

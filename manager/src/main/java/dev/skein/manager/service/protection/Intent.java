@@ -39,8 +39,8 @@ final class Intent {
     return isRollback;
   }
 
-  /// A deployment needs consent for a port that bypasses a route. A rollback never asks, so it
-  /// leaves the port out.
+  /// A deployment needs consent for a port that bypasses a route. A rollback leaves the port out
+  /// instead.
   boolean keepsPortsClosed() {
     return isRollback && !named.contains(LossType.LOSS_TYPE_BYPASS);
   }

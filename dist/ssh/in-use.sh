@@ -156,9 +156,13 @@ services:
 COMPOSE
 works skein stack import --force --with-secrets --from $old --create-cluster prod blog tally
 says 'Leave the swarm' 'The cluster now runs blog, tally'
+says 'blog_web has the exception host-firewall:8080/tcp' 'tally_web has the exception host-firewall:8071/tcp'
+await shows 5:8071 7
+works skein service update --task-firewall-allow-rm host-firewall:8071/tcp tally_web
 says 'keeps port 8071/tcp closed' 'ufw allow 8071/tcp'
-! page 5:8071 || fail 'a published port bypasses ufw'
-on 5 'ufw allow 8071/tcp; ufw allow 8080/tcp' >/dev/null
+hides() { ! page "$1"; }
+await hides 5:8071
+on 5 'ufw allow 8071/tcp' >/dev/null
 await shows 5:8071 7
 ! grep s3cret said blog-imported/compose.yaml || fail 'it has shown a secret'
 on 5 '! grep -rs s3cret /var/lib/skein-import/blog/plan' || fail 'the plan was left behind'
@@ -175,8 +179,11 @@ says 'volume shop_db starts empty' 'skein stack import'
 step 'in place: the Compose project, under writes, with a port that the node has reserved for it'
 on 5 'echo "reserved-port: [5433, 8090/tcp]" >>/etc/skein/daemon.yaml; systemctl restart skein'
 await sh -c 'skein node inspect n5 | grep -q 5433'
-works skein stack import --force --with-secrets --from $old shop
-says 'will no longer reserve 5433/tcp' 'ufw allow from CLIENT_IP to any port 5433 proto tcp'
+refused skein stack import --force --with-secrets --from $old shop
+says 'ufw allow from CLIENT_IP to any port 5433 proto tcp' '--accept-losses access' 'Nothing was changed.'
+docker_runs shop 2 || fail 'a refusal has stopped the source'
+works skein stack import --force --with-secrets --accept-losses access --from $old shop
+says 'will no longer reserve 5433/tcp' 'keeps port 5433/tcp closed'
 on 5 'grep -qxF "reserved-port: [5433/udp, 8090/tcp]" /etc/skein/daemon.yaml' || fail 'other reservations have changed'
 last=$(on 5 'tail -n 1 /srv/shop/log/acknowledged')
 found=$(skein exec shop_db psql -Atc "select count(*) from orders where id <= $last")

@@ -6,6 +6,7 @@ import dev.skein.manager.service.state.ServiceExceptions;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.model.network.FirewallExceptions;
+import dev.skein.model.network.HostFirewalls;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.Change;
@@ -46,7 +47,7 @@ public final class ExceptionMigration {
       }
       kernelPorts(service)
           .filter(port -> isBackup || firewalls.findNodes(port).findAny().isPresent())
-          .forEach(port -> needed.add(ServiceExceptions.forPort(port)));
+          .forEach(port -> needed.add(HostFirewalls.exceptionFor(port)));
       var recorded = record(state, service, needed);
       if (!recorded.equals(service)) {
         changes.add(ChangeSets.update(recorded));

@@ -41,15 +41,17 @@ public final class HostFirewalls {
     return HostFirewallPolicy.newBuilder().addAllExceptions(own).build();
   }
 
-  /// Whether a policy lets a port bypass the firewall. A host-mode port that its node chooses has
-  /// no lasting number, so an exception names its target port.
+  /// Whether a policy lets a port bypass the firewall.
   public static boolean isExcepted(@Nullable HostFirewallPolicy policy, PortConfig port) {
+    return policy == null || policy.getExceptionsList().contains(exceptionFor(port));
+  }
+
+  /// Returns the exception that would cover a port. A host-mode port that its node chooses has no
+  /// lasting number, so its exception names the target port.
+  public static String exceptionFor(PortConfig port) {
     var isChosen = isHostMode(port) && port.getPublishedPort() == 0;
-    var number = isChosen ? port.getTargetPort() : port.getPublishedPort();
-    return policy == null
-        || policy
-            .getExceptionsList()
-            .contains(FirewallExceptions.hostFirewall(Ports.protocol(port), number));
+    return FirewallExceptions.hostFirewall(
+        Ports.protocol(port), isChosen ? port.getTargetPort() : port.getPublishedPort());
   }
 
   /// Whether a node may have chosen this number for a host-mode port.

@@ -9,6 +9,7 @@ import dev.skein.cli.command.cluster.ClusterCommands;
 import dev.skein.cli.command.cluster.PortRelease;
 import dev.skein.cli.command.cluster.ScriptRun;
 import dev.skein.cli.command.image.ImageTransfers;
+import dev.skein.cli.command.service.ServiceCommands;
 import dev.skein.cli.command.stackimport.ImportPlan.Place;
 import dev.skein.cli.command.swarm.SwarmCommands;
 import dev.skein.cli.compose.convert.ConvertedStack;
@@ -259,6 +260,29 @@ record ClusterSteps(
       }
     }
     return true;
+  }
+
+  /// Grants the exceptions that a stack's ports need in a new cluster, whose firewall could not be
+  /// read while the source ran. They are not in the Compose file, because they would then end with
+  /// the deployment of the user's own file.
+  void keepPortsOpen(String stack) throws IOException {
+    try (var client = context.client()) {
+      var own =
+          client.get(RequestTarget.of("/nodes", node.fact("node")), Node.getDefaultInstance());
+      for (var service : client.list("/services", Service.getDefaultInstance())) {
+        var spec = service.getSpec();
+        if (!spec.getLabelsOrDefault(ConvertedStack.STACK_LABEL, "").equals(stack)) {
+          continue;
+        }
+        for (var exception : ClosingPorts.exceptions(own, service)) {
+          var words = List.of("--detach", "--task-firewall-allow-add", exception, spec.getName());
+          var _ = quietly(ServiceCommands.group(), "update", words);
+          context.announce(
+              "Keeping the port open: %1$s has the exception %2$s. To end it, run \"skein service update --task-firewall-allow-rm %2$s %1$s\"."
+                  .formatted(spec.getName(), exception));
+        }
+      }
+    }
   }
 
   /// Removes the stacks, and the cluster if the import has created it. The volumes stay.

@@ -12,6 +12,7 @@ import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.NetworkView;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
+import dev.skein.proto.v1.ServiceSpec;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -59,6 +60,27 @@ record DestinationCheck(
     }
     checkOtherNodes(plan, nodes, volumes, client);
     return plan.with(missing(plan.creations(), client));
+  }
+
+  /// Refuses the ports that a firewall keeps closed where their clients arrive: on the node, and on
+  /// Docker's machine if that is a node too. The stack would be healthy, and serve nobody.
+  ///
+  /// @param nodes all of the cluster
+  /// @param isAccepted whether the user has agreed to closed ports
+  void ofFirewalls(
+      List<Node> nodes, ImportHost source, List<ServiceSpec> specs, boolean isAccepted) {
+    var ids = List.of(node.fact("node"), source.fact("node"));
+    var closed =
+        nodes.stream()
+            .filter(it -> ids.contains(it.getId()))
+            .flatMap(it -> specs.stream().flatMap(spec -> ClosingPorts.explain(it, spec).stream()))
+            .toList();
+    (isAccepted ? notes : refusals).addAll(closed);
+    if (!isAccepted && !closed.isEmpty()) {
+      refusals.add(
+          "unlike Docker's, Skein's published ports obey the firewall: open those that the internet"
+              + " must reach, and add --accept-losses access if the others may stay closed");
+    }
   }
 
   /// A proxy that finds its routes through Docker's socket stays healthy without any, so the import

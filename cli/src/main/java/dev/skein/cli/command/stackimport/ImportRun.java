@@ -37,12 +37,14 @@ final class ImportRun {
   private final ImportHost node;
   private final WayBack wayBack;
   private final String names;
+  private final boolean acceptsClosedPorts;
   private final List<DataCopier> copiers = new ArrayList<>();
   private int rounds;
   private boolean isDeployed;
 
-  ImportRun(ClusterSteps cluster, ImportHost source) {
+  ImportRun(ClusterSteps cluster, ImportHost source, boolean acceptsClosedPorts) {
     this.cluster = cluster;
+    this.acceptsClosedPorts = acceptsClosedPorts;
     this.source = source;
     context = cluster.context();
     plan = cluster.plan();
@@ -225,6 +227,9 @@ final class ImportRun {
       cluster.awaitNode();
       if (!cluster.deploy(folder, timeout)) {
         return false;
+      }
+      if (!plan.cluster().isEmpty() && !acceptsClosedPorts) {
+        cluster.keepPortsOpen(folder.stack().name());
       }
     }
     return true;

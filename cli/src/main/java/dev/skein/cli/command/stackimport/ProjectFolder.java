@@ -11,6 +11,8 @@ import dev.skein.cli.image.CommandWorkspace;
 import dev.skein.host.archive.ConfinedTree;
 import dev.skein.host.archive.TarUnpacker;
 import dev.skein.host.file.PathHandle;
+import dev.skein.proto.v1.ServiceSpec;
+import dev.skein.proto.v1.StackService;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -129,7 +131,9 @@ record ProjectFolder(ImportHosts hosts, ImportPlan plan, ImportPlan.Stack stack)
   }
 
   /// Reads the project as a deployment will, which needs no cluster.
-  void check(Set<String> notes, Set<String> refusals) throws IOException {
+  ///
+  /// @return its services, or none if it has errors
+  List<ServiceSpec> check(Set<String> notes, Set<String> refusals) throws IOException {
     var problems = new Diagnostics();
     var options =
         new ComposeOptions(
@@ -144,23 +148,17 @@ record ProjectFolder(ImportHosts hosts, ImportPlan plan, ImportPlan.Stack stack)
             false,
             Map.of());
     var project = ComposeFiles.load(options, problems);
-    if (project != null && problems.errors().isEmpty()) {
-      var ports =
-          ConvertedStack.of(project, problems).content().getServicesList().stream()
-              .flatMap(service -> service.getSpec().getEndpointSpec().getPortsList().stream())
-              .filter(port -> !port.getHostAddr().matches("127[.].*|::1"))
-              .map(port -> port.getPublishedPort() + ":" + port.getTargetPort())
-              .toList();
-      if (!ports.isEmpty()) {
-        notes.add(
-            "%s publishes %s on the cluster's nodes. Unlike Docker's, these ports obey each node's firewall: if it denies by default, first open those that must stay reachable, as with \"ufw allow PORT\""
-                .formatted(stack.name(), String.join(", ", ports)));
-      }
-    }
+    var specs =
+        project == null || !problems.errors().isEmpty()
+            ? List.<ServiceSpec>of()
+            : ConvertedStack.of(project, problems).content().getServicesList().stream()
+                .map(StackService::getSpec)
+                .toList();
     problems.warnings().forEach(each -> notes.add(each.toString()));
     problems
         .errors()
         .forEach(each ->
             refusals.add(each + "; you can change that in " + directory().resolve(OVERRIDE)));
+    return problems.errors().isEmpty() ? specs : List.of();
   }
 }

@@ -20,6 +20,10 @@ import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.common.time.GoDuration;
+import dev.skein.model.review.LossTypes;
+import dev.skein.proto.v1.LossType;
+import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.ServiceSpec;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -100,7 +104,8 @@ public final class StackImportCommand {
             Flag.duration("timeout", "Undo the import if a stack is not healthy within this time")
                 .byDefault("5m"),
             Flag.bool("dry-run", "Only show the plan, and write the Compose files"),
-            Confirmation.FORCE)
+            Confirmation.FORCE,
+            Confirmation.ACCEPT_LOSSES)
         .examples(
             "skein stack import --from ssh://root@old.example.com shop",
             "skein stack import --from ssh://root@web1 --create-cluster prod shop blog")
@@ -155,14 +160,13 @@ public final class StackImportCommand {
                       : " and --create-cluster " + plan.cluster()));
     }
     hosts.logInAs((DaemonAddress.Ssh) source.address());
-    return new ImportRun(new ClusterSteps(context, stacks, hosts, node, plan), source)
-        .resume(timeout);
+    return newRun(plan, source, node).resume(timeout);
   }
 
   private int begin(ImportHost source) throws IOException {
     var node = node(source);
     var survey = new SourceSurvey(hosts, source, node);
-    var plan = checked(survey, survey.plan(names, cluster), node);
+    var plan = checked(survey, survey.plan(names, cluster), source, node);
     var ports = new PortHandOver(node, List.of());
     if (cluster.isEmpty()) {
       try (var client = context.client()) {
@@ -192,8 +196,7 @@ public final class StackImportCommand {
       PackageSetup.install(context, source.address().toString(), arguments.text("package"));
       source.refresh();
     }
-    var run =
-        new ImportRun(new ClusterSteps(context, stacks, hosts, node, withSecrets(plan)), source);
+    var run = newRun(withSecrets(plan), source, node);
     ports.carryOut(context);
     run.prepare(survey.notes);
     var again = new SourceSurvey(hosts, source, node);
@@ -205,7 +208,8 @@ public final class StackImportCommand {
   }
 
   /// Adds to the survey's notes and refusals, and writes the Compose files.
-  private ImportPlan checked(SourceSurvey survey, ImportPlan found, ImportHost node)
+  private ImportPlan checked(
+      SourceSurvey survey, ImportPlan found, ImportHost source, ImportHost node)
       throws IOException {
     var check = new DestinationCheck(hosts, node, survey.notes, survey.refusals);
     var plan = found;
@@ -220,10 +224,22 @@ public final class StackImportCommand {
     }
     check.ofNode(plan);
     check.ofDockerSocket(survey.socketUsers);
+    var specs = new ArrayList<ServiceSpec>();
     for (var stack : plan.stacks()) {
       var folder = new ProjectFolder(hosts, plan, stack);
       folder.write(context);
-      folder.check(survey.notes, survey.refusals);
+      specs.addAll(folder.check(survey.notes, survey.refusals));
+    }
+    if (cluster.isEmpty()) {
+      try (var client = context.client()) {
+        var nodes = client.list("/nodes", Node.getDefaultInstance());
+        check.ofFirewalls(nodes, source, specs, acceptsClosedPorts());
+      }
+    } else if (!acceptsClosedPorts()
+        && specs.stream().anyMatch(spec -> spec.getEndpointSpec().getPortsCount() > 0)) {
+      survey.notes.add(
+          "a published port that bypasses the firewall of %s stays reachable, with the exception host-firewall:PORT; to let the firewall close it, add --accept-losses access"
+              .formatted(node.name()));
     }
     for (var secret : plan.creations().stream().filter(it -> it.kind().equals("secret")).toList()) {
       if (secret.origin().equals(Order.NONE)) {
@@ -237,6 +253,17 @@ public final class StackImportCommand {
       }
     }
     return plan;
+  }
+
+  private boolean acceptsClosedPorts() {
+    return arguments.texts(Confirmation.ACCEPT_LOSSES.name()).stream()
+        .anyMatch(
+            text -> LossTypes.split(text).contains(LossTypes.name(LossType.LOSS_TYPE_ACCESS)));
+  }
+
+  private ImportRun newRun(ImportPlan plan, ImportHost source, ImportHost node) {
+    var steps = new ClusterSteps(context, stacks, hosts, node, plan);
+    return new ImportRun(steps, source, acceptsClosedPorts());
   }
 
   private ImportPlan withSecrets(ImportPlan plan) throws IOException {

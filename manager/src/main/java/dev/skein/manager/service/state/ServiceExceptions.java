@@ -1,6 +1,7 @@
 package dev.skein.manager.service.state;
 
 import dev.skein.model.network.FirewallExceptions;
+import dev.skein.model.network.HostFirewalls;
 import dev.skein.model.network.Ports;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Service;
@@ -34,14 +35,6 @@ public final class ServiceExceptions {
     }
   }
 
-  /// Returns the exception from the host firewall that would cover a port. A host-mode port that
-  /// its node chooses has no lasting number, so its exception names the target port.
-  public static String forPort(PortConfig port) {
-    var isChosen = ServicePorts.isHostMode(port) && port.getPublishedPort() == 0;
-    return FirewallExceptions.hostFirewall(
-        Ports.protocol(port), isChosen ? port.getTargetPort() : port.getPublishedPort());
-  }
-
   /// Returns the spec's ports that the exception covers.
   ///
   /// @param service has the numbers that the cluster chose for ports without one
@@ -50,7 +43,8 @@ public final class ServiceExceptions {
     var chosen =
         service.getEndpoint().getPortsList().stream()
             .filter(port -> asked.stream().anyMatch(each -> isChosenFor(each, port)));
-    return Stream.concat(asked.stream(), chosen).filter(port -> forPort(port).equals(exception));
+    return Stream.concat(asked.stream(), chosen)
+        .filter(port -> HostFirewalls.exceptionFor(port).equals(exception));
   }
 
   private static boolean isChosenFor(PortConfig asked, PortConfig allocated) {

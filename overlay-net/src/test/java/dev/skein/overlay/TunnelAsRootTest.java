@@ -62,6 +62,36 @@ class TunnelAsRootTest {
     ends = new TunnelEnds(hosts);
   }
 
+  /// Without encryption, Raft has a port of its own, so the other may have been closed unnoticed.
+  @Test
+  void raftMovesToTheManagersPortOnlyOnceThatIsOpenOnAllLiveManagers() throws IOException {
+    var one = ends.add(ends.machine("one", "192.0.2.11/24"), "192.0.2.11");
+    var two = ends.add(ends.machine("two", "192.0.2.12/24"), "192.0.2.12");
+    var down = TunnelPeer.newBuilder().setNodeId("down").addAddrs("192.0.2.13");
+    ends.absent.add(down.setManager(true).setDown(true).build());
+    var managers = new HashSet<InetSocketAddress>();
+    List.of(11, 12, 13).forEach(n -> managers.add(new InetSocketAddress("192.0.2." + n, 2377)));
+    for (var end : List.of(one, two)) {
+      end.peer.setManager(true);
+      end.rpc = new Tunnel.RpcPorts(2377, Set.of(2377), managers);
+      echoTcp(end.place.host(), 2377);
+    }
+    two.place
+        .host()
+        .nft(
+            "table ip wall { chain i { type filter hook input priority 0; tcp dport 2377 drop; };"
+                + " }");
+
+    ends.await(
+        "the preparation", () -> two.raftUsesRpcPorts && one.report().getPhase() == ends.phase);
+    assertThat(one.raftUsesRpcPorts).isFalse();
+    assertThat(one.report().getError()).contains("192.0.2.12", "2377/tcp");
+
+    two.place.host().nft("delete table ip wall");
+    one.repair();
+    ends.await("the move", () -> one.raftUsesRpcPorts && one.report().getError().isEmpty());
+  }
+
   @Test
   void runningTasksMoveIntoTheTunnelAndNothingLeaksWhenItBreaks() throws IOException {
     hosts.network("net", "10.0.1.0/24");

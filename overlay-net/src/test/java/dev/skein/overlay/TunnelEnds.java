@@ -114,6 +114,8 @@ final class TunnelEnds {
     final AtomicLong clock = new AtomicLong();
 
     Tunnel tunnel;
+    volatile Tunnel.RpcPorts rpc = new Tunnel.RpcPorts(0, Set.of(2377), Set.of());
+    volatile boolean raftUsesRpcPorts;
 
     /// When the tunnel last read the clock in a turn of its work.
     private volatile long begunAt;
@@ -129,8 +131,8 @@ final class TunnelEnds {
           place,
           file(),
           "",
-          () -> new Tunnel.RpcPorts(0, Set.of(2377), Set.of()),
-          _ -> {},
+          () -> rpc,
+          inUse -> raftUsesRpcPorts = inUse,
           () -> {
             var now = System.nanoTime() + clock.get();
             if (tunnel != null && Thread.holdsLock(tunnel)) {

@@ -61,7 +61,7 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   private final Path file;
   private final String program;
   private final Supplier<RpcPorts> rpc;
-  private final Consumer<Boolean> inUse;
+  private final RaftPortSwitch raftPort;
   private final LongSupplier nanoTime;
   private final List<InetAddress> own;
   private final TunnelLink link;
@@ -115,19 +115,19 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
   ///
   /// @param file keeps the last table, which has no secrets
   /// @param program implements WireGuard in user space; empty to choose one
-  /// @param inUse is told whether the cluster has a tunnel, before the node acts on that
+  /// @param useRpcPorts is told whether Raft connects to the managers' RPC ports
   public Tunnel(
       Underlay node,
       Path file,
       String program,
       Supplier<RpcPorts> rpc,
-      Consumer<Boolean> inUse,
+      Consumer<Boolean> useRpcPorts,
       LongSupplier nanoTime) {
     this.node = node;
     this.file = file;
     this.program = program;
     this.rpc = rpc;
-    this.inUse = inUse;
+    raftPort = new RaftPortSwitch(node.host(), useRpcPorts);
     this.nanoTime = nanoTime;
     own = Stream.of(node.address(), node.dataAddress()).distinct().toList();
     link = TunnelLink.of(node.host(), node.nodeId());
@@ -163,8 +163,9 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
 
   /// Takes the leader's changes. One thread at a time calls it.
   public void update(TunnelUpdate update) {
-    table = table.with(update);
-    inUse.accept(!table.isOff());
+    var next = table.with(update);
+    raftPort.follow(next.phase());
+    table = next;
     if (!table.isOff() && !started.getAndSet(true)) {
       damage.start();
       Thread.ofPlatform().name("tunnel").daemon().start(this::keep);
@@ -282,6 +283,10 @@ public final class Tunnel implements HostTaskNetwork.Guard, AutoCloseable {
     }
     idleNanos = repairAt - now;
     if (!wanted.isOff()) {
+      if (due || next.getPhase() != wanted.phase()) {
+        errors.attempt(
+            "tunnel's managers", () -> raftPort.prepare(wanted, node.nodeId(), rpc.get()));
+      }
       var repair = due && needsRepair(wanted);
       var opened = !repair || errors.attempt("tunnel's firewall", () -> openFirewall(wanted));
       var sealed = seal(repair);

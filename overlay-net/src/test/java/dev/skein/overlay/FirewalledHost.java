@@ -91,10 +91,14 @@ abstract class FirewalledHost {
   }
 
   boolean isOpen(String client, int port) throws IOException {
+    return isOpen(client, host.address(), port);
+  }
+
+  boolean isOpen(String client, String server, int port) throws IOException {
     var socket = hosts.wire.call(() -> SocketChannel.open().socket());
     try (socket) {
       socket.bind(new InetSocketAddress(client, 0));
-      socket.connect(new InetSocketAddress(host.address(), port), 300);
+      socket.connect(new InetSocketAddress(server, port), 300);
       return true;
     } catch (IOException e) {
       return false;

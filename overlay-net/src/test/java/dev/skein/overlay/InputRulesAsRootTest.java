@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Published ports obey the host's input rules, and the node reports what clients find.
 @Tag("root")
@@ -146,6 +147,7 @@ final class InputRulesAsRootTest extends FirewalledHost {
     check("\"ufw allow 5433/tcp\"");
     ufw("limit 5433/tcp");
     check("open");
+    assertThat(isReportedAsBypassed()).isFalse();
 
     ufw("default allow incoming");
     ufw("deny 5433/tcp");
@@ -287,25 +289,57 @@ final class InputRulesAsRootTest extends FirewalledHost {
     awaitOpen(STRANGER);
   }
 
-  /// Under 0.9.0, clients on the other interfaces and addresses have reached the port too.
+  /// Under 0.9.0, clients on all interfaces and from all addresses have reached the port too.
   @ParameterizedTest
   @CsvSource({
     "-P INPUT DROP; -A INPUT -p tcp --dport 5433 -j ACCEPT, false",
     "-P INPUT DROP; -A INPUT -i eth0 -p tcp --dport 5433 -j ACCEPT, true",
     "-P INPUT DROP; -A INPUT -d NODE -p tcp --dport 5433 -j ACCEPT, true",
     "-A INPUT -i vpn+ -j DROP, true",
+    "-A INPUT -s 10.0.0.0/8 -p tcp --dport 5433 -j DROP, true",
+    "-A INPUT -s 10.0.0.0/8 -p tcp --dport 22 -j DROP, false",
+    "-P INPUT DROP; -A INPUT ! -s 10.0.0.0/8 -p tcp --dport 5433 -j ACCEPT, true",
+    "-P INPUT DROP; -A FORWARD ! -s 10.0.0.0/8 -p tcp --dport 5433 -j ACCEPT, true",
+    "-P INPUT DROP; -A FORWARD -p tcp --dport 5433 -j ACCEPT, false",
+    "-N ban; -A INPUT -j ban; -A ban -s 10.1.1.1 -j RETURN; -A ban -s 10.0.0.0/8 -j REJECT, true",
+    "-N ok; -A INPUT -s 10.1.1.1 -j ok; -A ok -j ACCEPT; -A INPUT -s 10.0.0.0/8 -j DROP, true",
+    "-A INPUT -p tcp --dport 5433 -j ACCEPT; -A INPUT -s 10.0.0.0/8 -j DROP, false",
+    "-A FORWARD -s 10.0.0.0/8 -j DROP, false",
+    "-A FORWARD -m ttl --ttl-eq 7 -j ACCEPT; -A FORWARD -s 10.0.0.0/8 -j DROP, true",
     "-A INPUT -i vpn+ -p tcp --dport 22 -j DROP, false"
   })
-  void anUpgradeLearnsOfAPortThatIsOpenOnlyToTheInternet(String rules, boolean needsException)
+  void anUpgradeLearnsOfAPortThatIsClosedToSomeClients(String rules, boolean needsException)
       throws IOException {
     iptables(rules.replace("NODE", host.address()));
 
     assertThat(explanation(PORT)).isEmpty();
-    var isReported =
-        host.description().getFirewall().getBypassedList().stream()
-            .filter(span -> span.getProtocol().equals("tcp"))
-            .anyMatch(span -> span.getFirst() <= 5433 && 5433 <= span.getLast());
-    assertThat(isReported).isEqualTo(needsException);
+    assertThat(isReportedAsBypassed()).isEqualTo(needsException);
+  }
+
+  private boolean isReportedAsBypassed() {
+    return host.description().getFirewall().getBypassedList().stream()
+        .filter(span -> span.getProtocol().equals("tcp"))
+        .anyMatch(span -> span.getFirst() <= 5433 && 5433 <= span.getLast());
+  }
+
+  /// Only the mesh's proxy serves IPv6.
+  @ParameterizedTest
+  @ValueSource(strings = {"INPUT", "FORWARD"})
+  void anIpv6ClientObeysTheIpv6RulesOnly(String chain) throws IOException {
+    var client = "2001:db8::fe";
+    var node = "2001:db8::1";
+    hosts.wire.ip(List.of("address add " + client + "/64 dev br0 nodad"));
+    host.own().ip(List.of("address add " + node + "/64 dev eth0 nodad"));
+    proxy();
+    iptables("-A %s -p tcp --dport 6433 -j DROP".formatted(chain));
+    settle();
+    assertThat(isOpen(STRANGER, 6433)).isFalse();
+    await("the port", () -> isOpen(client, node, 6433));
+
+    run("iptables-nft -F; ip6tables-nft -A %s -p tcp --dport 6433 -j DROP".formatted(chain));
+    settle();
+    assertThat(isOpen(client, node, 6433)).isFalse();
+    await("the port", () -> isOpen(STRANGER, 6433));
   }
 
   @ParameterizedTest

@@ -10,14 +10,12 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.IntPredicate;
 
-/// Finds the ports that need an exception to stay open, for the upgrade from 0.9.0. A leader of
-/// that release also takes its warnings from this report. Pure.
+/// Finds the ports that need an exception to stay open to all clients, for the upgrade from 0.9.0.
+/// A leader of that release also takes its warnings from this report. Pure.
 record FirewallReport(FirewallVerdicts verdicts) {
 
   NodeFirewall.Builder build() {
     var report = NodeFirewall.newBuilder();
-    // A port that is open to the internet may be closed to a private network that uses it.
-    var others = verdicts.forOtherClients().stream().map(FirewallReport::new).toList();
     for (var protocol : FirewallVerdicts.PROTOCOLS) {
       // Any published port may have a target that an unreadable rule guards.
       var all = !spans(protocol, target -> isUnreadable(protocol, UNNAMED, target)).isEmpty();
@@ -27,7 +25,8 @@ record FirewallReport(FirewallVerdicts verdicts) {
               port ->
                   all
                       || bypasses(protocol, port, UNNAMED)
-                      || others.stream().anyMatch(other -> other.closesByInput(protocol, port))));
+                      || verdicts.mayRefuseInDoubt(protocol, port, UNNAMED)
+                      || verdicts.mayRefuseByInput(protocol, port)));
       report.addAllClosedToProxy(spans(protocol, port -> isClosedByInput(protocol, port, false)));
       if (bypasses(protocol, UNNAMED, UNNAMED)) {
         report.addAllDecidedTargets(spans(protocol, port -> !bypasses(protocol, UNNAMED, port)));
@@ -58,15 +57,11 @@ record FirewallReport(FirewallVerdicts verdicts) {
         || isClosedByInput(protocol, published, allowed);
   }
 
-  private boolean closesByInput(String protocol, int published) {
-    var forward = verdicts.verdicts(true, protocol, published, UNNAMED);
-    return isClosedByInput(protocol, published, forward.contains(Verdict.VERDICT_ALLOWED));
-  }
-
   private boolean isUnreadable(String protocol, int published, int target) {
-    return verdicts
-        .verdicts(true, protocol, published, target)
-        .contains(Verdict.VERDICT_UNREADABLE);
+    return verdicts.mayRefuseInDoubt(protocol, published, target)
+        || verdicts
+            .verdicts(true, protocol, published, target)
+            .contains(Verdict.VERDICT_UNREADABLE);
   }
 
   private boolean isClosedByInput(String protocol, int published, boolean allowed) {

@@ -19,7 +19,6 @@ import java.util.TreeSet;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /// Finds what each chain of a [FirewallView] does to a client from the internet, and which program
 /// would add a rule to it. Pure.
@@ -31,7 +30,6 @@ final class FirewallVerdicts {
   static final List<String> PROTOCOLS = List.of("tcp", "udp", "sctp");
 
   private static final int PORTS = 1 << 16;
-  private static final int LINKS_MAX = 16;
 
   /// The chain of a zone, with either of firewalld's backends.
   private static final Pattern ZONE = Pattern.compile("(?:filter_)?IN_(?!policy_)([\\w-]+)");
@@ -59,25 +57,30 @@ final class FirewallVerdicts {
         });
   }
 
-  /// Returns the verdicts for clients that dial an address which no rule names. They arrive on a
-  /// link that no rule names either, or on one that an input rule may treat more strictly.
-  List<FirewallVerdicts> forOtherClients() {
-    var named =
-        view.inputs.stream()
-            .flatMap(base -> base.strict().chains().values().stream())
-            .flatMap(List::stream)
-            .filter(rule -> rule.action() != Action.ACCEPT && rule.action() != Action.CONTINUE)
-            .flatMap(rule -> rule.conditions().stream())
-            .filter(condition -> condition.field() == FilterCondition.Field.IN)
-            .flatMap(condition -> condition.values().stream())
-            .filter(link -> !RefusalRules.OWN_LINKS.contains(link))
-            .distinct()
-            .sorted()
-            .limit(LINKS_MAX);
-    return Stream.concat(Stream.of(""), named)
-        .map(link -> new Client(link, stranger.address(), stranger.address()))
-        .map(client -> new FirewallVerdicts(view, client))
-        .toList();
+  /// Whether the input chains may refuse any client at a port, unless it has an exception.
+  boolean mayRefuseByInput(String protocol, int published) {
+    var isAllowed =
+        view.forwards.stream()
+            .anyMatch(base -> !outcomes(base.allowing(), protocol, published, UNNAMED).passes());
+    return view.inputs.stream()
+        .anyMatch(base -> {
+          var outcomes = outcomes(base.strict(), protocol, published, UNNAMED);
+          return outcomes.refuses() || (outcomes.passes() && base.isClosed() && !isAllowed);
+        });
+  }
+
+  /// Whether a forward chain may refuse a client only because Skein can't interpret a rule. An
+  /// exception lets such a client in.
+  boolean mayRefuseInDoubt(String protocol, int published, int target) {
+    return view.forwards.stream()
+        .anyMatch(base ->
+            outcomes(base.listed(), protocol, published, target).isInDoubt()
+                && outcomes(base.strict(), protocol, published, target).refuses());
+  }
+
+  private PossibleOutcomes outcomes(FilterChain chain, String protocol, int published, int target) {
+    return PossibleOutcomes.of(
+        chain, RefusalRules.packet(chain, protocol, published, target, stranger));
   }
 
   /// Returns the chains that treat any port specially.

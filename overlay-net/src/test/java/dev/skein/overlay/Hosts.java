@@ -182,6 +182,7 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
           .addPeersBuilder()
           .setNodeId(host.place.nodeId())
           .setAddr(host.address())
+          .setPredatesFirewallDefaults(host.predatesFirewallDefaults)
           .setWireguardKey(host.description().getWireguardKey());
     }
     for (var host : hosts) {
@@ -206,6 +207,7 @@ final class Hosts implements BeforeEachCallback, AfterEachCallback {
 
   final class Host {
     final Underlay place;
+    boolean predatesFirewallDefaults;
     NodeNetworks networks;
 
     /// Whether it gets no tables.

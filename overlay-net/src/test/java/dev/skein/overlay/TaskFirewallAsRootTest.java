@@ -226,6 +226,41 @@ final class TaskFirewallAsRootTest {
   }
 
   @Test
+  void theExceptionBridgeOpensTheTargetButNotTheInternalPort() throws IOException {
+    setMode(ON);
+    var closed = PROTECTED.toBuilder().addConfinedTargets("80/tcp");
+    here.networks.setFirewallPolicy("db", closed.clone().setOpenOnBridge(true).build());
+    var attached = here.attach("db", Mode.BRIDGE, List.of(), TCP);
+    hosts.serve(attached, "db");
+    var near = container(here, "near");
+
+    assertThat(get(near, attached.addresses().getFirst())).startsWith("db");
+    assertRefused(near, here.address(), attached.ports().getFirst().getPublishedPort());
+    setPolicy(here, "db", closed.build());
+    assertRefused(near, attached.addresses().getFirst(), 80);
+  }
+
+  /// Such a node tags its standalone containers, and while it is stalled all its tasks, as having
+  /// no exception.
+  @Test
+  void theDefaultSparesTheTasksOfANodeThatStillRunsThePreviousRelease() throws IOException {
+    var open = replica(2, OPEN, TCP).getFirst();
+    var closed = replica(3, PROTECTED, TCP).getFirst();
+    var far = container(there, "far");
+    there.predatesFirewallDefaults = true;
+    hosts.publish();
+
+    assertThat(get(far, here.address(), open)).startsWith("web.2");
+    assertRefused(far, here.address(), closed);
+    assertRefused(container(here, "near"), here.address(), open);
+    setMode(ON);
+    assertRefused(far, here.address(), open);
+    there.predatesFirewallDefaults = false;
+    setMode(ON_BY_DEFAULT);
+    assertRefused(far, here.address(), open);
+  }
+
+  @Test
   void aConfinedTargetStaysOpenAtItsPublishedPortAndOnASharedNetwork() throws IOException {
     var published = TCP.toBuilder().setPublishMode(PublishMode.PUBLISH_MODE_HOST);
     here.networks.setFirewallPolicy("db", OPEN.toBuilder().addConfinedTargets("80/tcp").build());

@@ -93,7 +93,7 @@ public final class ServiceOptions {
               .listFlag(
                   "task-firewall-allow",
                   "a firewall exception",
-                  "metadata, ports or host-firewall:PORT[/PROTOCOL]"));
+                  "metadata, ports, bridge or host-firewall:PORT[/PROTOCOL]"));
 
   public static final OptionGroup NETWORK_ROWS =
       new OptionGroup(

@@ -1,7 +1,9 @@
 package dev.skein.manager.exception;
 
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.Ports;
 import dev.skein.model.node.NodeStates;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.state.ClusterState;
@@ -33,6 +35,10 @@ final class BypassedFirewalls {
     return candidates.stream().filter(node -> isUnknown(node) || isBypassed(node, port));
   }
 
+  boolean mayClose(PortConfig port) {
+    return findNodes(port).findAny().isPresent();
+  }
+
   private static boolean canBypass(Node node) {
     var description = node.getDescription();
     return !description.getFirewall().getForbidden()
@@ -40,9 +46,11 @@ final class BypassedFirewalls {
             .noneMatch(each -> each.getName().equals("root") && !each.getAvailable());
   }
 
-  /// The firewall of a node that is down may have changed since its last report.
+  /// The firewall of a node that is down may have changed since its last report. Release 0.9.0
+  /// reports only the ports that are closed to the whole internet.
   private static boolean isUnknown(Node node) {
     return NodeStates.isDown(node)
+        || FeatureLevels.level(node) < Feature.FEATURE_SAFE_DEFAULTS_VALUE
         || node.getDescription().getCapabilitiesCount() == 0
         || node.getDescription().getFirewall().getBypassedCount() >= SPANS_MAX;
   }

@@ -59,13 +59,19 @@ final class ClosingLosses {
         ofTasks(
             settlements,
             FirewallExceptions.METADATA,
-            "the cloud's metadata service, and with it to the node's cloud role"));
+            "lose access to the cloud's metadata service, and with it to the node's cloud role"));
     losses.addAll(
         ofTasks(
             settlements,
             FirewallExceptions.PORTS,
-            "the internal ports of replicas, which Prometheus scrapes, and to ports behind"
-                + " 127.0.0.1"));
+            "lose access to the internal ports of replicas, which Prometheus scrapes, and to ports"
+                + " behind 127.0.0.1"));
+    losses.addAll(
+        ofTasks(
+            settlements,
+            FirewallExceptions.BRIDGE,
+            "refuse direct connections on bridge at protected ports, and at ports behind"
+                + " 127.0.0.1: attach them and their clients to one overlay network"));
     losses.addAll(
         ofContainers(
             containers,
@@ -119,7 +125,7 @@ final class ClosingLosses {
             Losses.of(
                 LossType.LOSS_TYPE_ACCESS,
                 settlement.name(),
-                "the firewall of %s closes port %s of service %s: %s",
+                "the firewall of %s may close port %s of service %s to some or all clients: %s",
                 UserText.some(nodes, NAMES_MAX),
                 ServicePorts.mapping(port.get()) + "/" + Ports.name(Ports.protocol(port.get())),
                 settlement.name(),
@@ -142,7 +148,7 @@ final class ClosingLosses {
   }
 
   private static List<Loss> ofTasks(
-      List<ServiceSettlement> settlements, String exception, String destination) {
+      List<ServiceSettlement> settlements, String exception, String effect) {
     var names =
         settlements.stream()
             .filter(each -> each.settled().contains(exception))
@@ -154,8 +160,8 @@ final class ClosingLosses {
             Losses.of(
                 LossType.LOSS_TYPE_ACCESS,
                 "",
-                "the tasks of %s lose access to %s",
+                "the tasks of %s %s",
                 UserText.some(names, NAMES_MAX),
-                destination));
+                effect));
   }
 }

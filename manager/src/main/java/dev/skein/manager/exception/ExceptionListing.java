@@ -85,6 +85,8 @@ public final class ExceptionListing {
       case FirewallExceptions.METADATA -> "tasks reach the cloud's metadata service";
       case FirewallExceptions.PORTS ->
           "tasks reach unprotected internal ports, also behind 127.0.0.1";
+      case FirewallExceptions.BRIDGE ->
+          "other tasks on bridge reach its protected ports, and those behind 127.0.0.1";
       default ->
           ServiceExceptions.applies(exception, service.getSpec(), service)
               ? "the port bypasses the host firewall"

@@ -8,6 +8,7 @@ import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.network.FirewallExceptions;
 import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Change;
@@ -17,6 +18,7 @@ import dev.skein.proto.v1.SettleExceptionsRequest;
 import dev.skein.proto.v1.SettleExceptionsResponse;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
+import dev.skein.state.Kinds;
 import dev.skein.state.StateLimits;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -128,7 +130,15 @@ public record SettleExceptions(SettleExceptionsRequest request, boolean isContin
     if (!FirewallExceptions.areRecorded(state.clusterOrEmpty())) {
       throw Rejection.precondition(
           "the upgrade has not recorded the exceptions yet: repeat the command when all managers"
-              + " are upgraded, and \"skein swarm upgrade\" and running deployments have ended");
+              + " are upgraded, and \"skein swarm upgrade\" has ended");
+    }
+    for (var stack : state.objects(Kinds.STACK).values()) {
+      if (Stacks.latest(stack).getRecordsExceptions() && Stacks.hasStepsLeft(state, stack)) {
+        throw Rejection.precondition(
+            "stack %s has been deploying since the upgrade, and may need further exceptions:"
+                + " repeat the command when that deployment has ended",
+            stack.getSpec().getName());
+      }
     }
     var settlements = new ArrayList<ServiceSettlement>();
     for (var service : findServices(state)) {

@@ -4,7 +4,6 @@ import dev.skein.common.time.Wait;
 import dev.skein.manager.leader.LeaderRoutine;
 import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.node.NodeNames;
-import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.upgrade.state.Upgrades;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.cluster.OlderReleaseException;
@@ -14,7 +13,6 @@ import dev.skein.proto.v1.Node;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
-import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
@@ -36,9 +34,6 @@ public final class MigrationRoutine implements LeaderRoutine {
 
   /// A running node tries each manager at least every four seconds.
   public static final Duration NODES_WAIT = Duration.ofSeconds(10);
-
-  /// Exceeds a deployment's default timeout.
-  private static final Duration DEPLOYMENTS_WAIT = Duration.ofMinutes(15);
 
   private static final Duration RETRY = Duration.ofMillis(100);
 
@@ -153,28 +148,10 @@ public final class MigrationRoutine implements LeaderRoutine {
             return;
           }
         }
-        awaitDeployments();
         migrate();
       } catch (OlderReleaseException | RuntimeException e) {
         failed.accept(e);
       }
-    }
-
-    /// A running deployment may still recreate a service or move a port, which then needs its
-    /// exceptions too. The wait has a limit, because the safe defaults wait with it.
-    private void awaitDeployments() throws InterruptedException {
-      if (store.state().clusterOrEmpty().getExceptionsPending() && isDeploying()) {
-        LOG.info(
-            "before it records the services' exceptions, this manager waits up to {} minutes for"
-                + " running deployments",
-            DEPLOYMENTS_WAIT.toMinutes());
-        var _ = Wait.upTo(DEPLOYMENTS_WAIT).every(RETRY).until(() -> !isDeploying());
-        Wait.sleep(Duration.ZERO); // Throws if the leadership has ended.
-      }
-    }
-
-    private boolean isDeploying() {
-      return store.state().objects(Kinds.STACK).values().stream().anyMatch(Stacks::isDeploying);
     }
 
     private void migrate() throws InterruptedException {

@@ -7,6 +7,7 @@ import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_WAITING;
 import dev.skein.common.time.GoDuration;
 import dev.skein.common.time.Times;
 import dev.skein.manager.access.write.DeployerRights;
+import dev.skein.manager.exception.ExceptionMigration;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
@@ -96,7 +97,8 @@ public final class StackPlanner implements Planner {
                 .addAllHeldExceptions(StackExceptions.holdAfter(state, trial.state(), stack))
                 .build();
         changes.add(ChangeSets.update(Kinds.STACK, after));
-        changes.addAll(trial.changes());
+        // The upgrade's exceptions need no right of the deployer.
+        changes.addAll(ExceptionMigration.amendStep(state, stack, trial.changes()));
         // The stack's change causes the next round, in which the other stacks have their turn.
         break;
       }

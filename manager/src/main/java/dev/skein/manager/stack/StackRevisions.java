@@ -177,6 +177,7 @@ final class StackRevisions {
     }
     revision.setRollbackRevision(revision.getNumber() + 1);
     var rollback = restoring(good, restored).setUser(revision.getUser());
+    rollback.setRecordsExceptions(revision.getRecordsExceptions());
     // Nobody gets an answer with warnings, so the history says what is kept.
     var told = Stream.concat(Stream.of(rollback.getMessage()), restored.notes().stream()).toList();
     rollback.setMessage(SpecDiff.shortened(String.join("; ", told), MESSAGE_CHARACTERS));

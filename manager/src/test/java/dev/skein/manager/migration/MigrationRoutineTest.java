@@ -122,29 +122,22 @@ class MigrationRoutineTest {
   }
 
   @Test
-  void aServiceThatARunningDeploymentCreatesLaterGetsItsExceptions() {
-    lead(cluster(13), 13, LONG);
+  void aNewLeaderRecordsTheExceptionsAndLeavesTheRestToARunningDeployment() {
     var stack = Stack.newBuilder().setId("s");
     stack.getSpecBuilder().setName("shop");
     stack.addRevisionsBuilder().setNumber(1).setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYING);
-    var raised = FeatureLevels.raise(store.state().cluster(), FeatureLevels.PROGRAM);
-    store.commit(
-        Fixtures.set(
-            ChangeSets.create(Kinds.STACK, stack.build()), ChangeSets.update(raised.build())));
-    Wait.Condition<RuntimeException> isRecorded =
-        () -> FirewallExceptions.areRecorded(store.state().cluster());
-    assertThat(Wait.upTo(Duration.ofMillis(500)).until(isRecorded)).isFalse();
-
     var service = Fixtures.service("web", "shop_web").toBuilder();
     service.getSpecBuilder().getTaskTemplateBuilder().setRuntime("container");
-    var done = store.state().objects(Kinds.STACK).get("s").toBuilder();
-    done.getRevisionsBuilder(0).setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYED);
     store.commit(
         Fixtures.set(
-            ChangeSets.create(service.build()), ChangeSets.update(Kinds.STACK, done.build())));
+            ChangeSets.create(Kinds.STACK, stack.build()), ChangeSets.create(service.build())));
 
-    await("the exceptions", isRecorded);
+    lead(FeatureLevels.raise(cluster(13).build(), FeatureLevels.PROGRAM), 13, LONG);
+
+    await("the exceptions", () -> FirewallExceptions.areRecorded(store.state().cluster()));
     assertThat(store.state().service("web").getUnconfirmedExceptionsList()).contains("metadata");
+    var running = store.state().objects(Kinds.STACK).get("s").getRevisions(0);
+    assertThat(running.getRecordsExceptions()).isTrue();
   }
 
   private static Cluster.Builder cluster(int level) {

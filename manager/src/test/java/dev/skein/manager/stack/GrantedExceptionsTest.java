@@ -4,14 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.migration.Migration;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.DependencyCondition;
 import dev.skein.proto.v1.FailureAction;
 import dev.skein.proto.v1.FieldChange;
 import dev.skein.proto.v1.RenewRunRequest;
+import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import java.time.Duration;
 import java.util.List;
@@ -48,6 +51,26 @@ class GrantedExceptionsTest extends DeployerWorld {
 
   private void setImage(String image) throws Rejection {
     update(WEB, spec -> spec.getTaskTemplateBuilder().getContainerSpecBuilder().setImage(image));
+  }
+
+  @Test
+  void aDeployersDeploymentThatOutlastsAnUpgradeGetsItsExceptions() throws Rejection {
+    entry("shop_late").setSpec(named("shop_late"));
+    container(WEB).setImage("nginx:2");
+    depend("shop_late", WEB, DependencyCondition.DEPENDENCY_CONDITION_STARTED);
+    deploy();
+    var pending = world.state().cluster().toBuilder().setExceptionsPending(true);
+    world.change(ChangeSets.update(pending.build()));
+    while (world.state().cluster().getExceptionsPending()) {
+      Migration.nextChanges(world.state(), FeatureLevels.PROGRAM, world.now())
+          .forEach(world::change);
+    }
+    assertThat(world.state().serviceByName("shop_late")).isNull();
+
+    finish();
+
+    assertThat(service("shop_late").getUnconfirmedExceptionsList())
+        .containsExactly("metadata", "ports");
   }
 
   @Test

@@ -3,6 +3,7 @@ package dev.skein.manager.stack;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.exception.ExceptionListing;
 import dev.skein.manager.exception.SettleExceptions;
@@ -11,6 +12,7 @@ import dev.skein.manager.plan.DirtyKeys;
 import dev.skein.manager.plan.cluster.FeatureLevelPlanner;
 import dev.skein.manager.problem.ProblemFinder;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.state.FirewallPolicies;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.FirewallExceptions;
 import dev.skein.model.network.Networks;
@@ -34,6 +36,7 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// The upgrade records the access that services had, and an admin confirms or closes it.
 class RecordedExceptionsTest extends ReviewedStack {
@@ -140,6 +143,7 @@ class RecordedExceptionsTest extends ReviewedStack {
     "no firewall, false",
     "down, true",
     "silent, true",
+    "not upgraded, true",
     "rootless, false",
     "strict, false"
   })
@@ -149,6 +153,7 @@ class RecordedExceptionsTest extends ReviewedStack {
     switch (node) {
       case "down" -> world.nodeState("a", NodeState.NODE_STATE_DOWN);
       case "silent" -> editNode(NodeDescription.Builder::clear);
+      case "not upgraded" -> editNode(it -> it.setFeatureLevel(FeatureLevels.OLDEST_PEER));
       case "rootless" -> {
         editNode(description -> description.addCapabilitiesBuilder().setName("root"));
         world.nodeState("a", NodeState.NODE_STATE_DOWN);
@@ -163,6 +168,92 @@ class RecordedExceptionsTest extends ReviewedStack {
     migrate();
 
     assertThat(listed(true)).isEqualTo(isRecorded ? List.of("web " + PORT) : List.of());
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aPortThatWasOpenOnBridgeStaysOpenThereUntilItIsClosed(boolean hadFirewall) throws Rejection {
+    if (hadFirewall) {
+      editCluster(cluster -> cluster.getSpecBuilder().getTaskFirewallBuilder().setEnabled(true));
+    }
+    List.of("admin", "kept", "db").forEach(this::useContainer);
+    List.of("admin", "kept", "process")
+        .forEach(name -> routes(name, name + ".test:80,basic-auth=users"));
+    publish("db", 5432);
+    spec("db").getEndpointSpecBuilder().getPortsBuilder(0).setHostAddr("127.0.0.1");
+    deployed();
+
+    migrate();
+
+    // Without the task firewall, the clients of db have the exception "ports".
+    var expected = hadFirewall ? List.of("admin", "db", "kept") : List.of("admin", "kept");
+    assertThat(findOpenOnBridge()).isEqualTo(expected);
+    assertThat(listed(true)).contains("admin bridge");
+    carryOut(settling(false, "kept"));
+    assertThat(carryOut(settling(true)).warnings())
+        .anyMatch(it -> it.contains("on bridge") && it.contains("admin"));
+    useContainer("later");
+    routes("later", "later.test:80,basic-auth=users");
+    deployed();
+    assertThat(findOpenOnBridge()).containsExactly("kept");
+  }
+
+  private List<String> findOpenOnBridge() {
+    var cluster = world.state().cluster();
+    return world.state().services().values().stream()
+        .filter(it -> FirewallPolicies.of(cluster, it, it.getSpecVersion()).getOpenOnBridge())
+        .map(it -> it.getSpec().getName())
+        .sorted()
+        .toList();
+  }
+
+  @Test
+  void theExceptionBridgeNeedsUpgradedManagers() throws Rejection {
+    deployed();
+
+    assertThatThrownBy(() -> carryOut(updating("web", it -> it.addTaskFirewallAllow("bridge"))))
+        .hasMessageContaining("finish the upgrade");
+  }
+
+  @Test
+  void aDeploymentThatOutlastsTheMigrationRecordsWhatItAddsAndTheNextOneDoesNot() throws Rejection {
+    closeInFirewall(8000, 8999);
+    deployed();
+    useContainer("late");
+    publish("web", 8081);
+    depend("web", "db", DependencyCondition.DEPENDENCY_CONDITION_STARTED);
+    depend("late", "db", DependencyCondition.DEPENDENCY_CONDITION_STARTED);
+    deploy();
+    migrate();
+    assertThat(world.state().serviceByName("late")).isNull();
+    assertThatThrownBy(() -> review(settling(true))).hasMessageContaining("stack shop");
+    carryOut(updating("web", it -> it.clearTaskFirewallAllow().addTaskFirewallAllow("ports")));
+
+    finish();
+    useContainer("next");
+    deployed();
+
+    assertThat(listed(true))
+        .containsExactlyInAnyOrder(
+            "web ports", "web host-firewall:8081/tcp", "late metadata", "late ports");
+  }
+
+  @Test
+  void theAutomaticRollbackOfSuchADeploymentRecordsWhatItRestores() throws Rejection {
+    closeInFirewall(8000, 8999);
+    deployed();
+    spec("web").getEndpointSpecBuilder().getPortsBuilder(0).setPublishedPort(9000);
+    depend("slow", "web", DependencyCondition.DEPENDENCY_CONDITION_STARTED);
+    file.setRollbackOnFailure(true).setTimeout(Times.proto(Duration.ofMinutes(1)));
+    spec("slow").getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.id==none");
+    deploy();
+    world.passWorking(Duration.ofSeconds(30));
+    migrate();
+    assertThat(listed(true)).doesNotContain("web " + PORT);
+
+    world.passWorking(Duration.ofMinutes(2));
+
+    assertThat(listed(true)).contains("web " + PORT);
   }
 
   @Test

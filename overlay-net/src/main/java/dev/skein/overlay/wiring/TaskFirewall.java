@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /// Keeps [TaskFirewallRules] in the kernel. Their table exists only while it has work to do, and
@@ -126,7 +127,9 @@ public final class TaskFirewall {
     }
     clients = present;
     var now = mode.get();
-    var chains = new TaskFirewallRules(now, tasks(now), peers(), lowersOwnTtl).chains();
+    var older = peers(NetworkPeer::getPredatesFirewallDefaults);
+    var chains =
+        new TaskFirewallRules(now, tasks(now), peers(_ -> true), older, lowersOwnTtl).chains();
     if (!chains.isEmpty()) {
       mayExist = true;
       rules.apply(chains, check);
@@ -198,10 +201,14 @@ public final class TaskFirewall {
     return now.enforced(policies.getOrDefault(id, NO_EXCEPTIONS));
   }
 
-  private List<InetAddress> peers() {
+  private List<InetAddress> peers(Predicate<NetworkPeer> isWanted) {
     var now = table.get();
     var all = now.port() == 0 ? savedPeers : now.peers().values();
-    var others = all.stream().filter(peer -> !peer.getNodeId().equals(node.nodeId())).toList();
+    var others =
+        all.stream()
+            .filter(peer -> !peer.getNodeId().equals(node.nodeId()))
+            .filter(isWanted)
+            .toList();
     return PortGuard.addresses(others).stream().filter(peer -> !peer.isLoopbackAddress()).toList();
   }
 

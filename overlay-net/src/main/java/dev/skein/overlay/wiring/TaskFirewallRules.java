@@ -31,9 +31,14 @@ import java.util.stream.Stream;
 /// packets by their TTL, and the replica's node rejects tagged packets.
 ///
 /// @param peers the addresses of the other nodes
+/// @param olderPeers those of the nodes that last ran release 0.9.0
 /// @param lowersOwnTtl whether this node's own packets [could pass as tagged][#resemblesTag]
 record TaskFirewallRules(
-    TaskFirewallMode mode, List<Task> tasks, List<InetAddress> peers, boolean lowersOwnTtl) {
+    TaskFirewallMode mode,
+    List<Task> tasks,
+    List<InetAddress> peers,
+    List<InetAddress> olderPeers,
+    boolean lowersOwnTtl) {
 
   /// How many routers a tag survives. The tags lie between the usual initial TTLs 128 and 255.
   private static final int HOPS = 40;
@@ -195,6 +200,10 @@ record TaskFirewallRules(
       for (var family : Family.values()) {
         entry.add("%s %d-%d goto %s_tagged".formatted(family.ttl, UNTAGGED + 1, TASK_TAG, hook));
         tagged.add("%s <= %d return".formatted(family.ttl, EXEMPT_TAG));
+        if (mode == TaskFirewallMode.ON_BY_DEFAULT) {
+          // Their standalone containers have no exceptions, and their tasks may have outdated ones.
+          addresses(family, "saddr", olderPeers).forEach(older -> tagged.add(older + " return"));
+        }
       }
       tagged.addAll(otherPorts);
       chains.put(hook + "_tagged", new Chain("", tagged));
@@ -219,7 +228,7 @@ record TaskFirewallRules(
   private List<String> toBridged(Function<TaskFirewallPolicy, List<String>> closedTargets) {
     var targets = new ArrayList<String>();
     for (var task : tasks) {
-      if (task.isBridged && task.policy.getExceptionsRecorded()) {
+      if (task.isBridged && task.policy.getExceptionsRecorded() && !task.policy.getOpenOnBridge()) {
         for (var target : closedTargets.apply(task.policy)) {
           var parts = target.split("/", 2);
           targets.add("\"%s\" . %s . %s".formatted(task.link, parts[1], parts[0]));
@@ -289,8 +298,12 @@ record TaskFirewallRules(
   }
 
   private List<String> toPeers(Family family) {
-    var some = peers.stream().filter(peer -> IpArguments.family(peer).equals(family.header));
-    return match(family.header + " daddr", some.map(InetAddress::getHostAddress).toList());
+    return addresses(family, "daddr", peers);
+  }
+
+  private static List<String> addresses(Family family, String field, List<InetAddress> all) {
+    var some = all.stream().filter(peer -> IpArguments.family(peer).equals(family.header));
+    return match(family.header + " " + field, some.map(InetAddress::getHostAddress).toList());
   }
 
   private List<String> from(Predicate<TaskFirewallPolicy> isExempt) {

@@ -34,6 +34,7 @@ public final class ContainerExceptions {
     return policy
         .setAllowMetadata(exceptions.contains(FirewallExceptions.METADATA))
         .setAllowPorts(exceptions.contains(FirewallExceptions.PORTS))
+        .setOpenOnBridge(exceptions.contains(FirewallExceptions.BRIDGE))
         .setExceptionsRecorded(true)
         .build();
   }

@@ -13,6 +13,10 @@ public final class FirewallExceptions {
   /// Tasks may connect to the assigned and `bridge` ports that have no access control.
   public static final String PORTS = "ports";
 
+  /// Other tasks on the network `bridge` may connect directly to the service's protected ports, and
+  /// to those that it publishes on a specific address.
+  public static final String BRIDGE = "bridge";
+
   private static final String HOST_FIREWALL = "host-firewall:";
   private static final int PORT_MAX = 65_535;
 
@@ -36,17 +40,22 @@ public final class FirewallExceptions {
     return value.startsWith(HOST_FIREWALL);
   }
 
+  /// Whether the value grants the tasks access to others, and not others access to the tasks.
+  public static boolean isOutbound(String value) {
+    return value.equals(METADATA) || value.equals(PORTS);
+  }
+
   /// Returns the value as specs store it, which always names a port's protocol.
   ///
   /// @throws IllegalArgumentException if it names no exception
   public static String checked(String value) {
-    if (value.equals(METADATA) || value.equals(PORTS)) {
+    if (isOutbound(value) || value.equals(BRIDGE)) {
       return value;
     }
     if (!isHostFirewall(value)) {
       throw new IllegalArgumentException(
-          "there is no firewall exception \"%s\": use %s, %s or %sPORT[/PROTOCOL]"
-              .formatted(value, METADATA, PORTS, HOST_FIREWALL));
+          "there is no firewall exception \"%s\": use %s, %s, %s or %sPORT[/PROTOCOL]"
+              .formatted(value, METADATA, PORTS, BRIDGE, HOST_FIREWALL));
     }
     var port = value.substring(HOST_FIREWALL.length());
     var parts = port.split("/", -1);

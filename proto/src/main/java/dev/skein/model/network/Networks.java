@@ -118,6 +118,13 @@ public final class Networks {
         : joins(spec, HOST);
   }
 
+  /// Whether the tasks of a valid spec use the [#BRIDGE] network, by name or by default.
+  public static boolean isOnBridge(TaskSpec spec) {
+    return spec.getNetworksCount() == 0
+        ? RuntimeKind.of(spec).defaultNetwork().equals(BRIDGE)
+        : joins(spec, BRIDGE);
+  }
+
   /// Whether the spec names the network with this id.
   public static boolean joins(TaskSpec spec, String networkId) {
     return spec.getNetworksList().stream().anyMatch(each -> each.getTarget().equals(networkId));

@@ -30,11 +30,17 @@ public final class ExceptionRules {
             spec, ServiceExceptions.of(spec).filter(it -> !present.contains(it)));
     checkPorts(service, added);
     // The previous release would refuse every later update of the service.
+    var first =
+        ServiceExceptions.of(added)
+            .filter(
+                it -> it.equals(FirewallExceptions.BRIDGE) || FirewallExceptions.isHostFirewall(it))
+            .findFirst();
     if (FeatureLevels.level(state.cluster()) < Feature.FEATURE_SAFE_DEFAULTS_VALUE
-        && ServiceExceptions.of(added).anyMatch(FirewallExceptions::isHostFirewall)) {
+        && first.isPresent()) {
       throw Rejection.precondition(
-          "not all managers know the exception host-firewall yet: finish the upgrade, which"
-              + " records it for the ports that need it");
+          "not all managers know the exception %s yet: finish the upgrade, which records it for"
+              + " the ports that need it",
+          UserText.oneLine(first.get()));
     }
   }
 

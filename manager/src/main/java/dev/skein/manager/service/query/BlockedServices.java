@@ -37,7 +37,7 @@ public final class BlockedServices {
   /// A port that the firewall closes.
   ///
   /// @param place its description for the user
-  /// @param isProtected whether no exception opens it
+  /// @param isProtected whether the exception `ports` leaves it closed
   private record Target(String place, boolean isProtected) {}
 
   public static List<Problem> of(Observation seen) {
@@ -83,8 +83,8 @@ public final class BlockedServices {
     if (target != null && target.isProtected) {
       places.add(target.place);
       advice.add(
-          "No exception opens that port: if it may bypass that protection, attach both"
-              + " services to one overlay network, and connect by service name.");
+          "The exception \"ports\" doesn't open that port: if it may bypass that protection, attach"
+              + " both services to one overlay network, and connect by service name.");
     } else if (target != null) {
       places.add(target.place);
       advice.add(
@@ -141,6 +141,7 @@ public final class BlockedServices {
       return Optional.of(new Target("port %s of container %s".formatted(port, id), false));
     }
     return replica(state, state.task(blocked.getTargetTaskId()))
+        .filter(replica -> !replica.policy.getOpenOnBridge())
         .filter(replica -> replica.protects(port) || replica.confines(port))
         .map(replica -> replica.target("port", port, replica.protects(port)));
   }

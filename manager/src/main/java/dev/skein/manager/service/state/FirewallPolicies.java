@@ -52,6 +52,7 @@ public final class FirewallPolicies {
         .setExceptionsRecorded(areRecorded)
         .setAllowMetadata(spec.getTaskFirewallAllowList().contains(FirewallExceptions.METADATA))
         .setAllowPorts(spec.getTaskFirewallAllowList().contains(FirewallExceptions.PORTS))
+        .setOpenOnBridge(spec.getTaskFirewallAllowList().contains(FirewallExceptions.BRIDGE))
         .build();
   }
 

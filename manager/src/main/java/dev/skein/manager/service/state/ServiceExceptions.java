@@ -63,7 +63,7 @@ public final class ServiceExceptions {
   public static Stream<String> forRun(@Nullable Service service) {
     return service == null
         ? Stream.empty()
-        : of(service.getSpec()).filter(each -> !FirewallExceptions.isHostFirewall(each));
+        : of(service.getSpec()).filter(FirewallExceptions::isOutbound);
   }
 
   /// Says which exceptions of an earlier spec a rollback leaves closed, and how to grant them.

@@ -9,9 +9,11 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.SlotIdentities;
 import dev.skein.manager.service.state.TemplateExpander;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.Networks;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.HealthState;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.NetworkDelta;
@@ -174,6 +176,8 @@ public final class NetworkMembers {
         .setHostname(node.getDescription().getHostname())
         .setRestarting(NodeStates.isRestarting(node))
         .setUnreachable(NodeStates.isDown(node) && !NodeStates.hostAnswers(node))
+        .setPredatesFirewallDefaults(
+            FeatureLevels.level(node) < Feature.FEATURE_SAFE_DEFAULTS_VALUE)
         .build();
   }
 

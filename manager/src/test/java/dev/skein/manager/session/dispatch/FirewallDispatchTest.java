@@ -127,7 +127,7 @@ class FirewallDispatchTest {
                 .build());
     assertThat(service().getSpecVersion()).isEqualTo(1);
     assertThatThrownBy(() -> update(web().addTaskFirewallAllow("all"), false))
-        .hasMessageContaining("use metadata, ports or host-firewall:PORT");
+        .hasMessageContaining("use metadata, ports, bridge or host-firewall:PORT");
   }
 
   @Test
@@ -297,6 +297,11 @@ class FirewallDispatchTest {
           .contains("protected port 80/tcp of service web", "overlay network")
           .doesNotContain("--task-firewall-allow");
     }
+
+    update(web("shop.test:80,allow=10.0.0.0/8").addTaskFirewallAllow("bridge"), false);
+    assertThat(sentPolicy().getOpenOnBridge()).isTrue();
+    assertThat(problems(onBridge)).isEmpty();
+    assertThat(problems(internal)).hasSize(1);
   }
 
   private List<Problem> problems(BlockedConnection.Builder blocked) {

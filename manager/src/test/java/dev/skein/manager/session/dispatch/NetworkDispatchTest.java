@@ -164,6 +164,19 @@ class NetworkDispatchTest {
   }
 
   @Test
+  void nodesLearnWhetherAPeerRunsThePreviousRelease() {
+    for (var level : List.of(FeatureLevels.OLDEST_PEER, FeatureLevels.PROGRAM)) {
+      var node = world.store.state().node("n2").toBuilder();
+      node.getDescriptionBuilder().setFeatureLevel(level);
+      world.change(ChangeSets.update(node.build()).toBuilder());
+      world.pass(DispatchWorld.PERIOD, n1, n3);
+
+      assertThat(lastToldOfN2().getPredatesFirewallDefaults())
+          .isEqualTo(level < FeatureLevels.PROGRAM);
+    }
+  }
+
+  @Test
   void aLostTaskAndItsNodeAreGivenUpOnlyWhenTheTaskCannotBeTakenBack() {
     world.pass(Duration.ofMinutes(1), n1, n3);
     edit("t2", task -> task.setDesiredState(TaskState.TASK_STATE_SHUTDOWN).setStandbyFor("next"));

@@ -27,7 +27,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Every kind of user tries every kind of resource of the stack `news`, and of the cluster. The
 /// users who are allowed run the same command, which shows that the others fail for lack of rights.
 /// [NetworkMatrixStory] does the same for visitors and containers.
-abstract class AccessMatrixStory extends ContainerLabStory {
+abstract class AccessMatrixStory extends TwoNodeStory {
   /// Each actor may do to the stack `news` what the ones before it may do.
   private enum Actor {
     REMOVED_USER("mart", "--role admin"),
@@ -98,7 +98,7 @@ abstract class AccessMatrixStory extends ContainerLabStory {
 
   @BeforeAll
   static void deploy() throws Exception {
-    var host = "unix://" + lab.node("m1").socket();
+    var host = cluster.node("m1").host();
     for (var actor : Actor.values()) {
       skein("user create " + actor + " " + actor.rights);
       var token = Map.of("SKEIN_TOKEN", skein("token create " + actor));
@@ -154,7 +154,7 @@ abstract class AccessMatrixStory extends ContainerLabStory {
 
   /// Writes busybox in the format of `docker save`. Its variable `BUILT_AS` holds the name.
   private static Path archive(String name) throws IOException {
-    var layer = lab.sandbox().orElseThrow().layer();
+    var layer = cluster.sandbox().layer();
     var directory = Files.createDirectory(files.resolve(name.replace(':', '-')));
     Files.copy(layer, directory.resolve("layer.tar"));
     Files.writeString(
@@ -219,8 +219,8 @@ abstract class AccessMatrixStory extends ContainerLabStory {
   @Order(3)
   void aDeployersDigestMovesNoTagOnANode() throws Exception {
     // Only a node that lacks the image pulls it.
-    var docker = new Docker("unix://" + lab.node("w1").socket(), files, Map.of());
-    var busybox = lab.sandbox().orElseThrow().image();
+    var docker = new Docker(cluster.node("w1").host(), files, Map.of());
+    var busybox = cluster.sandbox().image();
     docker.ok("pull", busybox);
     docker.ok("tag", busybox, "tool:1");
     var onWorker = create("news", "tool").replace("manager", "worker");
@@ -237,11 +237,13 @@ abstract class AccessMatrixStory extends ContainerLabStory {
   @Test
   @Order(4)
   void aVolumeIsNoDisk() throws Exception {
-    var disk = Files.createDirectories(lab.node("m1").beside("second-disk/skein-volumes"));
+    var node = cluster.node("m1");
+    var disk = node.directory().resolve("second-disk");
+    var volumes = Files.createDirectories(node.file(disk).resolve("skein-volumes"));
     var mount = "--mount src=news_%s,dst=/data,volume-label=skein.disk=%s news-web:1 %s";
-    as(Actor.OWNER, create("news", "disk") + mount.formatted("disk", disk.getParent(), WRITER));
+    as(Actor.OWNER, create("news", "disk") + mount.formatted("disk", disk, WRITER));
     awaitIn("news_disk", "cat /data/marker");
-    assertThat(disk).isDirectoryRecursivelyContaining("glob:**/news_disk/_data/marker");
+    assertThat(volumes).isDirectoryRecursivelyContaining("glob:**/news_disk/_data/marker");
 
     as(Actor.OWNER, "exec news_web mkdir /data/skein-volumes");
     var volume = skein("volume inspect -f {{.Mountpoint}} news_data");

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
 import dev.skein.chaos.lab.TestLab;
-import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.Launcher;
 import dev.skein.testcluster.NeedsRoot;
 import dev.skein.testing.ReleaseOnly;
@@ -32,7 +31,7 @@ final class ContainerLabStoryTest {
     // The stories' images and volumes add up, and an import must leave 512 MiB free.
     var lab = TestLab.create(Launcher.script(), plan, "8G");
     ContainerLabStory.lab = lab;
-    ContainerLabStory.manager = new Cli("unix://" + lab.node("m1").socket());
+    TwoNodeStory.use(new LabCluster(lab), ContainerLabStory::undoTheEarlierStory);
     namespaces = ContainerLabStory.namespacesOf("m1");
   }
 

@@ -2,7 +2,6 @@ package dev.skein.system.story;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.lab.LabNode;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.process.Programs;
 import dev.skein.testcluster.Await;
@@ -15,14 +14,14 @@ import java.nio.file.Path;
 record LinkCapture(Path file) {
   private static final String END = "end-of-the-capture";
 
-  /// @param hub the lab's network, where each node's link has the node's name
-  static LinkCapture during(Namespace hub, LabNode node, Path directory, Await.Step work)
+  /// @param hub the network between the nodes
+  static LinkCapture during(Namespace hub, StoryCluster.Node node, Path directory, Await.Step work)
       throws Exception {
-    var capture = new LinkCapture(Files.createTempFile(directory, node.name(), ".pcap"));
+    var capture = new LinkCapture(Files.createTempFile(directory, node.link(), ".pcap"));
     var log = Files.createTempFile(directory, "tcpdump", ".log");
     var command =
         hub.command(
-            "tcpdump", "-i", node.name(), "-B", "32768", "-U", "--immediate-mode", "-w", "-");
+            "tcpdump", "-i", node.link(), "-B", "32768", "-U", "--immediate-mode", "-w", "-");
     var tcpdump =
         new ProcessBuilder(command)
             .redirectOutput(capture.file.toFile())

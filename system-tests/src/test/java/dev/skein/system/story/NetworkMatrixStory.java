@@ -4,15 +4,12 @@ import static dev.skein.testcluster.Cli.words;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.chaos.lab.ClusterCondition;
 import dev.skein.host.net.Namespace;
-import dev.skein.host.process.Programs;
 import dev.skein.model.network.ContainerExceptions;
 import dev.skein.system.client.Docker;
 import dev.skein.testcluster.Await;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.nio.channels.ServerSocketChannel;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,7 +35,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// On w1 also run the task `near`, and the standalone containers `plain` and `labelled`. On m1 run
 /// `far`, `member`, which shares a network with `login`, and `exempt`. Only `labelled` and `exempt`
 /// have the exceptions from the task firewall.
-abstract class NetworkMatrixStory extends ContainerLabStory {
+abstract class NetworkMatrixStory extends TwoNodeStory {
   /// Each path, and who gets through.
   private static final String ALWAYS =
       """
@@ -72,9 +69,6 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
       metadata: visitor near plain labelled far member exempt
       """;
 
-  /// The stand-in has this address in the lab's own network, where the nodes' routes lead.
-  private static final String METADATA = "169.254.169.254";
-
   /// Opens only the ports that the installation guide lists for an encrypted cluster.
   private static final String HOST_FIREWALL =
       """
@@ -89,20 +83,15 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
   private static final Map<String, Predicate<Namespace>> PATHS = new HashMap<>();
   private static Namespace outside;
   private static Docker docker;
-  private static ServerSocketChannel metadata;
+  private static MetadataStandIn metadata;
 
   @BeforeAll
   static void deploy(@TempDir Path files) throws Exception {
-    outside = new Namespace(lab.network().orElseThrow());
-    docker = new Docker("unix://" + lab.node("w1").socket(), files, Map.of());
-    var entry = lab.node("m1").address();
+    outside = cluster.outside();
+    docker = new Docker(cluster.node("w1").host(), files, Map.of());
+    var entry = cluster.node("m1").address();
     var visitor = outside.run("ip", "route", "get", entry).replaceAll("(?s).* src (\\S+).*", "$1");
-    outside.ip(List.of("address add " + METADATA + "/32 dev lo"));
-    metadata = outside.call(ServerSocketChannel::open);
-    metadata.bind(new InetSocketAddress(METADATA, 80), 1000);
-    for (var node : List.of("m1", "w1")) {
-      on(node, "ip", "route", "add", METADATA, "via", visitor);
-    }
+    metadata = MetadataStandIn.start(cluster);
 
     var users =
         Files.writeString(files.resolve("users"), "u:$apr1$oAnwvEKi$WmE0gkze4MioWXLELLUUW.");
@@ -119,11 +108,11 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
     create("member", "m1", "--network login-net");
     create("exempt", "m1", "--task-firewall-allow metadata --task-firewall-allow ports");
     ACTORS.put("visitor", outside);
-    ACTORS.put("near", taskOf("near", "w1"));
+    ACTORS.put("near", awaitTask("near", "w1"));
     ACTORS.put("plain", standalone("plain", "other=label"));
     ACTORS.put("labelled", standalone("labelled", LABEL + "=metadata,ports"));
     for (var name : List.of("far", "member", "exempt")) {
-      ACTORS.put(name, taskOf(name, "m1"));
+      ACTORS.put(name, awaitTask(name, "m1"));
     }
 
     var login = Base64.getEncoder().encodeToString("u:pä:ss".getBytes(UTF_8));
@@ -131,8 +120,8 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
     PATHS.put("route without the password", get(entry, 80, ""));
     PATHS.put("port with an allow-list", get(entry, 8181, ""));
     PATHS.put("open port", get(entry, 8182, ""));
-    PATHS.put("port on 127.0.0.1", get(lab.node("w1").address(), 8183, ""));
-    PATHS.put("public port of both", get(lab.node("w1").address(), 8185, ""));
+    PATHS.put("port on 127.0.0.1", get(cluster.node("w1").address(), 8183, ""));
+    PATHS.put("public port of both", get(cluster.node("w1").address(), 8185, ""));
     var database =
         docker.ok(
             words(
@@ -140,14 +129,15 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
                 image(),
                 serve("database")));
     for (var name : List.of("listed", "local", "open", "database")) {
-      var target = name.equals("database") ? containerOf(database) : taskOf(name, "w1");
+      var target = name.equals("database") ? containerOf(database) : awaitTask(name, "w1");
       var listing = target.run("ip", "-4", "-brief", "address", "show", "eth0");
       var address = listing.replaceAll("(?s).* (\\S+)/.*", "$1");
       PATHS.put("bridge address of " + name, get(address, 80, ""));
     }
-    PATHS.put("metadata", NetworkMatrixStory::reachesMetadata);
+    PATHS.put("metadata", from -> metadata.isReachedFrom(from, SILENCE_MILLIS));
     for (var name : List.of("login", "listed", "local", "open")) {
-      PATHS.put("assigned port of " + name, get(lab.node("w1").address(), assignedPort(name), ""));
+      PATHS.put(
+          "assigned port of " + name, get(cluster.node("w1").address(), assignedPort(name), ""));
     }
     var overlay = skein("service inspect -f ? login", "{{(index .Endpoint.VirtualIPs 0).Addr}}");
     PATHS.put("overlay address of login", get(overlay.split("/", 2)[0], 80, ""));
@@ -160,7 +150,7 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
     skein("swarm update --encrypt --task-firewall");
   }
 
-  private static void create(String name, String node, String options) {
+  static void create(String name, String node, String options) {
     skein(
         "service create -d --stop-signal SIGKILL --name ? --constraint ? " + options + " ? sh -c ?",
         name,
@@ -174,7 +164,7 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
   }
 
   private static String image() {
-    return lab.sandbox().orElseThrow().image();
+    return cluster.sandbox().image();
   }
 
   private static Namespace standalone(String name, String label) throws Exception {
@@ -183,27 +173,21 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
   }
 
   private static Namespace containerOf(String id) throws Exception {
-    return new Namespace(namespacesOf("w1").resolve(id.strip() + ".net"));
+    return cluster.node("w1").task(id.strip());
   }
 
   private static Namespace insideOf(String node) throws IOException {
-    return new Namespace(
-        Path.of("/proc/" + lab.node(node).daemon().orElseThrow().pid() + "/ns/net"));
+    return cluster.node(node).network();
   }
 
   private static String on(String node, String... command) throws IOException {
-    return Programs.run(command[0], lab.node(node).inside(command), "");
-  }
-
-  private static Namespace taskOf(String service, String node) throws Exception {
-    lab.await(ClusterCondition.converged(service), Await.SOON);
-    var id = skein("service ps -q --no-trunc " + service);
-    return new Namespace(namespacesOf(node).resolve(id + ".net"));
+    return insideOf(node).run(command);
   }
 
   /// The port of w1 at which m1 itself gets the service's page.
   private static int assignedPort(String service) throws Exception {
     var node = insideOf("m1");
+    var w1 = cluster.node("w1").address();
     return Await.value(
         "m1 reaches " + service,
         Await.SOON,
@@ -213,8 +197,7 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
                 .results()
                 .map(match -> Integer.valueOf(match.group()))
                 .distinct()
-                .filter(port ->
-                    page(node, lab.node("w1").address(), port, "").contains("marker-" + service))
+                .filter(port -> page(node, w1, port, "").contains("marker-" + service))
                 .findFirst());
   }
 
@@ -232,15 +215,6 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
       return new String(socket.getInputStream().readAllBytes(), UTF_8);
     } catch (IOException refused) {
       return "";
-    }
-  }
-
-  private static boolean reachesMetadata(Namespace from) {
-    try (var socket = from.call(SocketChannel::open).socket()) {
-      socket.connect(new InetSocketAddress(METADATA, 80), SILENCE_MILLIS);
-      return true;
-    } catch (IOException refused) {
-      return false;
     }
   }
 
@@ -292,7 +266,7 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
       for (var node : nodes) {
         on(node, "nft", HOST_FIREWALL);
       }
-      var open = get(lab.node("m1").address(), 8182, "");
+      var open = get(cluster.node("m1").address(), 8182, "");
       var advice = "nft add rule inet wall input tcp dport 8182 accept";
       Await.soon(
           "the port is closed, and listed as such",
@@ -311,13 +285,13 @@ abstract class NetworkMatrixStory extends ContainerLabStory {
             assertThat(open.test(outside)).isTrue();
             assertThat(skein("route public")).contains("of w1 keeps port 8182/tcp closed");
           });
-      assertThat(get(lab.node("w1").address(), 8182, "").test(outside)).isFalse();
+      assertThat(get(cluster.node("w1").address(), 8182, "").test(outside)).isFalse();
 
       var started =
           docker.run(words("run -d --name walled -p 8199:80 ? httpd -f -h /etc", image()));
       assertThat(started.ok().err())
           .contains("keeps port 8199/tcp closed", "tcp dport 8199 accept");
-      var w1 = lab.node("w1").address();
+      var w1 = cluster.node("w1").address();
       Await.soon(
           "it serves", () -> assertThat(page(insideOf("w1"), w1, 8199, "")).contains("HTTP/1"));
       assertThat(page(outside, w1, 8199, "")).isEmpty();

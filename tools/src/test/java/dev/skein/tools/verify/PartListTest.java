@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -41,8 +42,8 @@ class PartListTest {
   @Test
   void everyTestClassRunsOnceInCiAndInAReleaseAndEveryStoryForACandidate() throws IOException {
     var full = of("full").stream().flatMap(part -> part.tests().stream()).toList();
-    var release = testsWithUpgrade("release");
-    var candidate = testsWithUpgrade("candidate");
+    var release = testsWithThoseOfScripts("release");
+    var candidate = testsWithThoseOfScripts("candidate");
     var files = inputs.matches("*/src/test/java/**Test.java");
     assertThat(files).hasSizeGreaterThan(500);
     for (var file : files) {
@@ -72,10 +73,16 @@ class PartListTest {
     }
   }
 
-  private static List<Part.Tests> testsWithUpgrade(String run) {
+  private static List<Part.Tests> testsWithThoseOfScripts(String run) {
     var tests = new ArrayList<>(of(run).stream().flatMap(part -> part.tests().stream()).toList());
-    assertThat(of(run)).anyMatch(part -> part.command().startsWith("system-tests/upgrade "));
-    tests.add(new Part.Tests("system-tests", new Selection(List.of("UpgradeStoryTest"))));
+    Map.of(
+            "UpgradeStoryTest", "system-tests/upgrade \\w+",
+            "UpgradedMatricesStoryTest", "system-tests/upgrade \\w+ UpgradedMatricesStoryTest",
+            "PackagedMatricesStoryTest", "dist/matrix-test")
+        .forEach((test, command) -> {
+          assertThat(of(run)).anyMatch(part -> part.command().matches(command));
+          tests.add(new Part.Tests("system-tests", new Selection(List.of(test))));
+        });
     return tests;
   }
 

@@ -50,7 +50,7 @@ public record Sandbox(Path directory, PrivateRegistry registry, String image, Pa
   /// As the shorter form, with the images in a directory on a disk of the node's own.
   public Map<String, String> add(String node, List<String> inside, Path images) throws IOException {
     if (!inside.isEmpty()) {
-      registry.serve(registryOf(node).directory(), inside);
+      serveRegistry(node, inside);
     }
     var containerd = PrivateContainerd.create(directory.resolve(node), inside, images);
     return Map.of(
@@ -58,6 +58,11 @@ public record Sandbox(Path directory, PrivateRegistry registry, String image, Pa
         containerd.socket().toString(),
         RegistryConfig.DIRECTORIES_VARIABLE,
         directory.resolve("certs.d").toString());
+  }
+
+  /// Lets the registry answer in a node's network namespace too.
+  public void serveRegistry(String node, List<String> inside) throws IOException {
+    registry.serve(registryOf(node).directory(), inside);
   }
 
   /// A node's containerd.

@@ -94,6 +94,11 @@ public final class KernelMesh implements IngressMesh {
   private Map<PortKey, Planned> planned = Map.of();
   private @Nullable EndpointTable table;
 
+  /// The nodes to which the previous daemon's rules sent clients, until this daemon's first probe
+  /// of them ends. Meanwhile they count as reached: the proxy would hide clients' addresses, and a
+  /// host firewall may block it. Null before the first write.
+  private @Nullable Set<InetAddress> inherited;
+
   private boolean watching;
   private @Nullable MeshStatus followed;
 
@@ -221,6 +226,10 @@ public final class KernelMesh implements IngressMesh {
     if (!wanted) {
       remove();
     } else if (tunnel != null) {
+      if (inherited == null) {
+        inherited = new HashSet<>(tunnel.others().stream().map(TunnelPeer::address).toList());
+        inherited.retainAll(nft.readTargets());
+      }
       var plans = HashMap.<PortKey, Planned>newHashMap(table.ports().size());
       var chains = HashMap.<PortKey, PortChain>newHashMap(table.ports().size());
       for (var port : table.ports()) {
@@ -294,6 +303,9 @@ public final class KernelMesh implements IngressMesh {
     tellProxy();
     if (hasNewAvoidance.getAndSet(false) || !nodes.isEmpty()) {
       synchronized (this) {
+        if (inherited != null) {
+          nodes.forEach(inherited::remove);
+        }
         planned = Map.of();
         follow(proxy.status());
       }
@@ -327,7 +339,11 @@ public final class KernelMesh implements IngressMesh {
   }
 
   private Reachability reach(InetAddress node) {
-    return shunned.contains(node) ? Reachability.LOST : probes.reach(node);
+    if (shunned.contains(node)) {
+      return Reachability.LOST;
+    }
+    var isInherited = inherited != null && inherited.contains(node);
+    return isInherited ? Reachability.REACHED : probes.reach(node);
   }
 
   private void proxyDrained(String taskId) {

@@ -7,9 +7,11 @@ import dev.skein.host.net.NftBatch;
 import dev.skein.host.net.Nftables;
 import dev.skein.ingress.PortKey;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -65,6 +67,11 @@ final class NftTable implements AutoCloseable {
   /// The tunnel of the last [#write], if that succeeded.
   @Nullable MeshTunnel tunnel() {
     return writtenFor;
+  }
+
+  /// The addresses to which the kernel's table sends clients, whichever daemon wrote it.
+  Set<InetAddress> readTargets() {
+    return PortChain.parseTargets(listOrNothing());
   }
 
   /// Writes the ports that changed, or the whole table when that is not enough.

@@ -17,8 +17,11 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.StringJoiner;
 import java.util.function.Function;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /// The chain that spreads one port's new connections. Pure.
@@ -28,6 +31,8 @@ import java.util.stream.IntStream;
 /// @param addresses the only ones at which it takes connections; empty for all
 record PortChain(
     PortKey port, boolean sticky, List<InetSocketAddress> targets, List<InetAddress> addresses) {
+  private static final Pattern TARGET = Pattern.compile(" : (\\d+(?:\\.\\d+){3}) \\. \\d");
+
   /// The port's chain; empty when the port needs the proxy.
   ///
   /// @param others whether the tunnel reaches another node
@@ -139,6 +144,15 @@ record PortChain(
             choice,
             map,
             here);
+  }
+
+  /// The addresses of all targets in a numeric listing of the mesh's table.
+  static Set<InetAddress> parseTargets(String listing) {
+    return TARGET
+        .matcher(listing)
+        .results()
+        .map(target -> InetAddress.ofLiteral(target.group(1)))
+        .collect(Collectors.toSet());
   }
 
   private byte[] key() {

@@ -271,6 +271,27 @@ class KernelMeshTest {
   }
 
   @Test
+  void aRestartedDaemonKeepsItsPortsInTheKernelUntilAProbeFails() throws IOException {
+    site.first.mesh.close();
+    var restarted = site.first.start();
+    site.first.mesh = restarted;
+    // Keeps the result of a probe from changing the rules.
+    synchronized (restarted) {
+      site.apply(near, far);
+      bothTasksSeeTheClient();
+    }
+
+    site.first.mesh.close();
+    site.first.host.nft(
+        "add chain ip other out { type filter hook output priority 0; }; add rule ip other out udp"
+            + " dport 4789 drop");
+    site.first.mesh = site.first.start();
+    site.apply(near, far);
+    Await.until(
+        "the proxy has the port", () -> !site.first.run("nft", "list ruleset").contains("numgen"));
+  }
+
+  @Test
   void theConnectionsThatANodeForwardsHaveItsMarkEvenAfterItsRemoval() throws IOException {
     site.apply(far);
     try (var client = site.first.connect();

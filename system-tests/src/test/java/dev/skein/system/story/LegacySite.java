@@ -1,6 +1,5 @@
 package dev.skein.system.story;
 
-import static dev.skein.system.story.NetworkMatrixStory.create;
 import static dev.skein.system.story.TwoNodeStory.cluster;
 import static dev.skein.system.story.TwoNodeStory.skein;
 import static dev.skein.testcluster.Cli.words;
@@ -43,9 +42,9 @@ final class LegacySite implements AutoCloseable {
   }
 
   static LegacySite deploy() throws Exception {
-    create("shop", "w1", "-p 8080:80");
-    create("blog", "w1", "--route blog.test:80,tls=off");
-    create("uploader", "m1", "");
+    NetworkMatrixStory.create("shop", "w1", "-p 8080:80");
+    NetworkMatrixStory.create("blog", "w1", "--route blog.test:80,tls=off");
+    NetworkMatrixStory.create("uploader", "m1", "");
     var site = new LegacySite(TwoNodeStory.awaitTask("uploader", "m1"));
     site.m1.network().nft(HOST_FIREWALL.formatted(site.w1.address()));
     site.w1.network().nft(HOST_FIREWALL.formatted(site.m1.address()));

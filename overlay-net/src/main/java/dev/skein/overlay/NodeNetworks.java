@@ -16,21 +16,16 @@ import dev.skein.overlay.wiring.NetworkDoctor;
 import dev.skein.overlay.wiring.NetworkErrors;
 import dev.skein.overlay.wiring.NetworkSandbox;
 import dev.skein.overlay.wiring.NodeNetworkFabric;
-import dev.skein.overlay.wiring.OpenPort;
 import dev.skein.overlay.wiring.OverlayProber;
 import dev.skein.overlay.wiring.PortGuard;
 import dev.skein.overlay.wiring.TaskFirewall;
 import dev.skein.overlay.wiring.TaskTrafficProbe;
 import dev.skein.overlay.wiring.Underlay;
-import dev.skein.proto.v1.BlockedConnection;
 import dev.skein.proto.v1.Capability;
 import dev.skein.proto.v1.Diagnosis;
 import dev.skein.proto.v1.Diagnosis.Finding;
-import dev.skein.proto.v1.Diagnosis.Severity;
-import dev.skein.proto.v1.FirewallBypass;
 import dev.skein.proto.v1.Guest.Stage;
 import dev.skein.proto.v1.GuestCard;
-import dev.skein.proto.v1.HostFirewall;
 import dev.skein.proto.v1.Network;
 import dev.skein.proto.v1.NetworkAttachment;
 import dev.skein.proto.v1.NetworkPeer;
@@ -74,16 +69,13 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   /// How long a node uses a WireGuard key; Docker rotates its keys as often.
   public static final Duration KEY_PERIOD = Duration.ofHours(12);
 
-  private static final String REFUSALS = "firewall's refusals";
-  private static final String TASK_FIREWALL = "task firewall";
-  private static final int DOUBTS_MAX = 3;
-
   private final Underlay node;
   private final HostTaskNetwork hostPorts;
   private final LongSupplier nanoTime;
   private final KernelSupport support;
   private final NodeNetworkFabric fabric;
   private final TaskFirewall taskFirewall;
+  private final NodeFirewalls firewalls;
   private final MigrationNetwork migrations;
   private final OverlayProber watch;
   private final ConnectionResets resets;
@@ -107,7 +99,6 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private Consumer<NetworkTable> listener = _ -> {};
   private final NetworkErrors errors = new NetworkErrors();
   private volatile List<NodeInterface> interfaces = List.of();
-  private volatile NodeDescription firewall = NodeDescription.getDefaultInstance();
   private volatile Runnable onChange = () -> {};
   private volatile boolean closed;
 
@@ -125,6 +116,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     support = KernelSupport.of(node, wireGuard);
     fabric = new NodeNetworkFabric(node, support.wireGuard(), () -> served);
     taskFirewall = new TaskFirewall(node, fabric, hostPorts::byTask, () -> table, nanoTime);
+    firewalls = new NodeFirewalls(taskFirewall, fabric.guard(), support.namespaces().isEmpty());
     migrations = new MigrationNetwork(node, fabric);
     watch = new OverlayProber(node.nodeId(), fabric, () -> table, this::avoid);
     if (Files.isReadable(node.directory())) {
@@ -161,7 +153,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     }
     new NetworkErrors()
         .attempt(
-            REFUSALS,
+            NodeFirewalls.REFUSALS,
             () -> {
               left.guard().set(PortGuard.Kind.MESH, List.of());
               TaskFirewall.purge(node);
@@ -171,14 +163,6 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   /// Answers names from the earlier daemon's table. [#start] does that too, but later.
   public void serveNames() {
     fabric.serveNames();
-  }
-
-  /// Reads the host's firewall for the first description, from which an upgrade may record
-  /// exceptions at once. Blocks.
-  public void readFirewall() {
-    if (support.namespaces().isEmpty()) {
-      errors.attempt(REFUSALS, fabric.guard()::repair);
-    }
   }
 
   /// Removes the namespaces that no task has adopted, and starts to serve and repair the others.
@@ -192,21 +176,8 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     keeper.start();
   }
 
-  /// See [PortGuard#setBypass].
-  public void setFirewallBypass(FirewallBypass setting) {
-    fabric.guard().setBypass(setting);
-  }
-
-  /// What the host's firewall does to published ports. Does not block.
-  public HostFirewall hostFirewall() {
-    return firewall.getHostFirewall();
-  }
-
-  /// Makes the refusals of the host's firewall hold for the mesh's ports. Blocks.
-  public void guardMesh(List<OpenPort> ports) {
-    if (support.namespaces().isEmpty()) {
-      errors.attempt(REFUSALS, () -> fabric.guard().set(PortGuard.Kind.MESH, ports));
-    }
+  public NodeFirewalls firewalls() {
+    return firewalls;
   }
 
   /// See [ConnectionResets#meshMarks].
@@ -215,29 +186,21 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   }
 
   private void followFirewall() {
-    readFirewall();
-    var before = firewall;
-    var now = NodeDescription.newBuilder();
-    fabric.guard().describe(now);
-    firewall = now.build();
-    if (!firewall.equals(before)) {
+    if (firewalls.followHostFirewall()) {
       onChange.run();
     }
   }
 
   @Override
   public void setFirewallPolicy(String taskId, TaskFirewallPolicy policy) {
-    var host = policy.hasHostFirewall() ? policy.getHostFirewall() : null;
-    var changed = fabric.guard().setPolicy(taskId, host);
-    if (taskFirewall.setPolicy(taskId, policy) || changed) {
+    if (firewalls.setPolicy(taskId, policy)) {
       work.release();
     }
   }
 
   @Override
   public void forgetFirewallPolicy(String taskId) {
-    taskFirewall.forgetPolicy(taskId);
-    var _ = fabric.guard().setPolicy(taskId, null);
+    firewalls.forgetPolicy(taskId);
   }
 
   @Override
@@ -247,22 +210,9 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     }
   }
 
-  public TaskFirewallMode firewallMode() {
-    return taskFirewall.mode();
-  }
-
-  /// See [TaskFirewall#blocked].
-  public List<BlockedConnection> blockedConnections() {
-    return taskFirewall.blocked();
-  }
-
   @Override
   public void restorePeers(List<NetworkPeer> saved) {
     taskFirewall.restorePeers(saved);
-  }
-
-  private void applyTaskFirewall(boolean check) {
-    errors.attempt(TASK_FIREWALL, () -> taskFirewall.apply(check));
   }
 
   /// Sets the listener that gets each table, the present one first. It must not block.
@@ -344,25 +294,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
       }
     }
     resets.warning().ifPresent(findings::add);
-    var refusals = Finding.newBuilder().setCheck("firewall");
-    var error = errors.all().get(REFUSALS);
-    if (error != null) {
-      findings.add(
-          refusals.setDetail("its refusals may not hold for published ports: " + error).build());
-    }
-    var stale = errors.all().get(TASK_FIREWALL);
-    if (stale != null) {
-      findings.add(refusals.setDetail("cannot update the task firewall: " + stale).build());
-    }
-    var warnings = new ArrayList<>(fabric.guard().doubts(DOUBTS_MAX));
-    for (var refusal : fabric.guard().refusalsOfPeers(tunnelPort.getAsInt() != 0, DOUBTS_MAX)) {
-      warnings.add(
-          refusal
-              + ", also those of routes. If only this node's port is to close, refuse the"
-              + " published port, and publish it under another number than the replica's.");
-    }
-    refusals.setSeverity(Severity.SEVERITY_WARNING).setAdvisory(true);
-    warnings.forEach(detail -> findings.add(refusals.setDetail(detail).build()));
+    findings.addAll(firewalls.findings(tunnelPort.getAsInt() != 0));
     return findings;
   }
 
@@ -617,7 +549,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
         }
         var urgent = damaged.getAndSet(false);
         if (urgent) {
-          applyTaskFirewall(true);
+          firewalls.applyTaskFirewall(true);
           followFirewall();
           fabric.repairFilter();
         }
@@ -640,7 +572,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
   private long converge(boolean repair) {
     var answer = unanswered.getAndSet(null);
     resets.observe(table, nanoTime.getAsLong());
-    applyTaskFirewall(repair);
+    firewalls.applyTaskFirewall(repair);
     if (!table.networks().isEmpty() && table.peers().size() > 1) {
       watch.start();
     }
@@ -682,7 +614,7 @@ public final class NodeNetworks implements TaskNetwork, AutoCloseable {
     resets.close();
     migrations.close();
     fabric.finish();
-    applyTaskFirewall(false);
+    firewalls.applyTaskFirewall(false);
     fabric.stopServing();
   }
 }

@@ -161,7 +161,7 @@ final class FirewallAsRootTest extends FirewalledHost {
 
   @Test
   void theSettingKeepsAPortClosedUntilARuleAcceptsItAndTheManagersLearnWhich() throws IOException {
-    host.networks.setFirewallBypass(FirewallBypass.FIREWALL_BYPASS_NEVER);
+    host.networks.firewalls().setBypass(FirewallBypass.FIREWALL_BYPASS_NEVER);
     run("iptables-nft -P FORWARD DROP; iptables-nft -P INPUT DROP");
     hosts.pass(NodeNetworks.REPAIR_PERIOD);
     var task = database();

@@ -86,8 +86,9 @@ abstract class FirewalledHost {
   void proxy() throws IOException {
     hosts.closeLater(
         host.own().call(() -> ServerSocketChannel.open().bind(new InetSocketAddress(6433), 999)));
-    host.networks.guardMesh(
-        List.of(new OpenPort("tcp", 6433, 6433, 80, Set.of(), false, true, false)));
+    host.networks
+        .firewalls()
+        .guardMesh(List.of(new OpenPort("tcp", 6433, 6433, 80, Set.of(), false, true, false)));
   }
 
   boolean isOpen(String client, int port) throws IOException {

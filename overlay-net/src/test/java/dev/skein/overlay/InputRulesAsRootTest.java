@@ -265,7 +265,7 @@ final class InputRulesAsRootTest extends FirewalledHost {
     host.networks.close();
     host.open("db");
 
-    host.networks.readFirewall();
+    host.networks.firewalls().readHostFirewall();
 
     assertThat(host.description().getFirewall().getBypassedList())
         .anyMatch(span -> span.getFirst() <= 5433 && 5433 <= span.getLast());
@@ -350,7 +350,7 @@ final class InputRulesAsRootTest extends FirewalledHost {
   })
   void theSettingOverridesThePolicy(
       FirewallBypass setting, String chain, boolean isExcepted, boolean isOpen) throws IOException {
-    host.networks.setFirewallBypass(setting);
+    host.networks.firewalls().setBypass(setting);
     iptables("-P " + chain + " DROP");
     database();
     setPolicy(isExcepted ? EXCEPTION : List.of());

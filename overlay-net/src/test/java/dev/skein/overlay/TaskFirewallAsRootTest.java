@@ -303,7 +303,7 @@ final class TaskFirewallAsRootTest {
     assertThat(get(client, here.address(), ports.getLast())).startsWith("web");
     assertThat(get(there.own(), here.address(), ports.getFirst())).startsWith("web");
     assertThat(ask(hosts.flow(web, other.addresses().getFirst(), 80))).isEqualTo("client");
-    assertThat(here.networks.blockedConnections())
+    assertThat(here.networks.firewalls().blockedConnections())
         .containsExactlyInAnyOrder(
             blocked("client", TCP, 80).setTargetTaskId("web").build(),
             blocked("client", UDP, 80).setTargetTaskId("web").build());
@@ -315,13 +315,13 @@ final class TaskFirewallAsRootTest {
     var ports = replica(2, OPEN, TCP, UDP);
     for (var host : List.of(here, there)) {
       var client = container(host, "client");
-      assertThat(host.networks.blockedConnections()).isEmpty();
+      assertThat(host.networks.firewalls().blockedConnections()).isEmpty();
       assertRefused(client, here.address(), ports.getFirst());
       assertThatThrownBy(() -> ask(hosts.flow(client, here.address(), ports.getLast())))
           .isInstanceOf(PortUnreachableException.class);
       host.networks.detach("client");
       hosts.publish();
-      assertThat(host.networks.blockedConnections())
+      assertThat(host.networks.firewalls().blockedConnections())
           .containsExactlyInAnyOrder(
               blocked("client", TCP, ports.getFirst()).setNodeId(here.place.nodeId()).build(),
               blocked("client", UDP, ports.getLast()).setNodeId(here.place.nodeId()).build());
@@ -330,7 +330,7 @@ final class TaskFirewallAsRootTest {
     for (var address : metadata) {
       assertRefused(container(here, "probe" + metadata.indexOf(address)), address, 80);
     }
-    assertThat(here.networks.blockedConnections())
+    assertThat(here.networks.firewalls().blockedConnections())
         .noneMatch(each -> each.getTaskId().equals("client"))
         .filteredOn(BlockedConnection::getMetadata)
         .extracting(BlockedConnection::getTaskId)

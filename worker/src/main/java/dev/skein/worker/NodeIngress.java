@@ -139,7 +139,7 @@ final class NodeIngress {
   private synchronized void guard(EndpointTable table, Set<PortKey> failed) {
     if (!closed) {
       guarded = table;
-      networks.guardMesh(MeshPorts.of(table, services, failed, reserved, address));
+      networks.firewalls().guardMesh(MeshPorts.of(table, services, failed, reserved, address));
     }
   }
 
@@ -262,7 +262,7 @@ final class NodeIngress {
     if (leaving) {
       mesh.leave();
       synchronized (this) {
-        networks.guardMesh(List.of());
+        networks.firewalls().guardMesh(List.of());
       }
     } else {
       mesh.close();

@@ -59,7 +59,7 @@ public final class StandaloneWorker implements AutoCloseable {
             "",
             hostPorts,
             config.nanoTime());
-    networks.setFirewallBypass(config.firewallBypass());
+    networks.firewalls().setBypass(config.firewallBypass());
     runtimes =
         Runtimes.open(config.directory(), config.daemonId(), config.programs(), config.clock());
     runtimes.containers().allowPrivileged(config.allowPrivileged());

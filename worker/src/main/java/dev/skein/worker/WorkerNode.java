@@ -155,7 +155,7 @@ public final class WorkerNode implements AutoCloseable {
             wireGuard,
             hostPorts,
             config.nanoTime());
-    networks.setFirewallBypass(config.firewallBypass());
+    networks.firewalls().setBypass(config.firewallBypass());
     tunnelCapability =
         new TunnelCapability(
             networks.tunnelCapability(),
@@ -240,7 +240,7 @@ public final class WorkerNode implements AutoCloseable {
             forwarder,
             agent,
             this::prunableImages,
-            networks::blockedConnections,
+            networks.firewalls()::blockedConnections,
             this::noteUnserved);
     checker =
         new NodeChecker(
@@ -316,7 +316,7 @@ public final class WorkerNode implements AutoCloseable {
     try {
       networks.serveNames();
       portKeeper.prepare();
-      networks.readFirewall();
+      networks.firewalls().readHostFirewall();
       engine.load(FileJournal.savedManagers(config.directory().resolve(JOURNAL)).getTaskFirewall());
       ingress.restoreRoutes();
       var made =

@@ -241,7 +241,8 @@ final class OneOffContainers {
     var completed =
         ContainerInfos.completed(
             info, access.complete(DockerRunOptions.task(info.build()), info.getImage()));
-    var created = ContainerExceptions.created(completed.build(), networks.node().firewallMode());
+    var created =
+        ContainerExceptions.created(completed.build(), networks.node().firewalls().mode());
     add(created);
     return networks.closedPorts(created);
   }

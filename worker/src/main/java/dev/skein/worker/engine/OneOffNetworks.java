@@ -68,7 +68,7 @@ record OneOffNetworks(ContainerNetworks overlays, BridgeNetworks bridges, NodeNe
     var isHost = container.getNetworkSettings().containsNetworks(Networks.HOST);
     return DockerRunOptions.ports(container.getHostConfig().getPortBindingsMap()).stream()
         .flatMap(port ->
-            HostFirewalls.explainClosed(node.hostFirewall(), host, port, isHost)
+            HostFirewalls.explainClosed(node.firewalls().hostFirewall(), host, port, isHost)
                 .map(why -> HostFirewalls.sentence("this node", port, why))
                 .stream())
         .limit(WARNINGS_MAX)

@@ -225,6 +225,59 @@ class BypassConsentTest extends ReviewedStack {
     Losses.requireAccepted(Consent.parse("advisory,bypass"), losses);
   }
 
+  private void rollBackWithConsent() throws Rejection {
+    var request = RollbackStackRequest.newBuilder().setName("shop").build();
+    assertThat(bypasses(admission().rollback(world.state(), request).answer().getLossesList()))
+        .singleElement()
+        .asString()
+        .contains("host network");
+    var dropped = Set.of(LossType.LOSS_TYPE_BYPASS);
+    commit(PreviewedRollback.decide(admission(), world.state(), request, dropped));
+    finish();
+  }
+
+  @Test
+  void consentToTheHostNetworkPublishesNoPortThatTheRefusalLeftOut() throws Rejection {
+    setNodeAddresses("10.0.0.");
+    useContainer();
+    routes("web", "a.test:80");
+    publish("web", 8080);
+    routes("tool", "b.test:80");
+    deployed();
+    routes("web", PROTECTED);
+    spec("web").clearEndpointSpec();
+    spec("tool").getTaskTemplateBuilder().setRuntime("container");
+    container("tool").setImage("tool");
+    routes("tool", "b.test:80,basic-auth=users");
+    deployed();
+
+    rollBackWithConsent();
+
+    assertThat(Networks.isOnHost(service("tool").getSpec().getTaskTemplate())).isTrue();
+    assertThat(ports()).isEmpty();
+    var again = RollbackStackRequest.newBuilder().setName("shop").setRevision(1).build();
+    var dropped = Set.of(LossType.LOSS_TYPE_BYPASS);
+    commit(PreviewedRollback.decide(admission(), world.state(), again, dropped));
+    finish();
+    assertThat(ports()).hasSize(1);
+  }
+
+  @Test
+  void consentToTheHostNetworkAppliesToTheRevisionThatWasRefused() throws Rejection {
+    setNodeAddresses("10.0.0.");
+    useContainer();
+    routes("web", PROTECTED);
+    deployed();
+    spec("web").getTaskTemplateBuilder().addNetworksBuilder().setTarget(Networks.HOST);
+    deployed();
+    rollBack(1);
+    finish();
+
+    rollBackWithConsent();
+
+    assertThat(Networks.isOnHost(service("web").getSpec().getTaskTemplate())).isTrue();
+  }
+
   @Test
   void aServicesRollbackToTheHostNetworkNeedsConsentOnceTheUpdateIsComplete() throws Rejection {
     setNodeAddresses("10.0.0.");

@@ -56,7 +56,7 @@ public final class PendingSteps {
     }
   }
 
-  /// A rollback is never refused, so it ends a deployment that would then open a path.
+  /// A rollback must not wait for a deployment, so it ends one that would then open a path.
   public static List<Change> afterRollback(
       ClusterState state, Service service, ClusterState after) {
     var stack = deploying(after, service);

@@ -83,25 +83,38 @@ public final class ExceptionMigration {
       return step;
     }
     var migration = new ExceptionMigration(state, new BypassedFirewalls(state)::mayClose);
-    return step.stream().map(migration::amend).toList();
+    return step.stream().map(change -> migration.amend(stack, change)).toList();
   }
 
-  private Change amend(Change change) {
+  /// Returns the exceptions that such a deployment must not record again for a service, which it
+  /// may have removed in order to recreate it. Empty for any other deployment.
+  public static Set<String> findRecorded(ClusterState state, Stack stack, String service) {
+    return Stacks.latest(stack).getRecordsExceptions()
+        ? new ExceptionMigration(state, new BypassedFirewalls(state)::mayClose)
+            .findRecorded(stack, service)
+        : Set.of();
+  }
+
+  private Set<String> findRecorded(Stack stack, String name) {
+    var running = state.serviceByName(name);
+    return running == null
+        ? new LinkedHashSet<>(Stacks.heldExceptions(stack, name).getRecordedList())
+        : findNeeded(running);
+  }
+
+  private Change amend(Stack stack, Change change) {
     var amended = change.toBuilder();
     if (change.getCreate().hasService()) {
-      amended.getCreateBuilder().setService(recordAdded(change.getCreate().getService()));
+      amended.getCreateBuilder().setService(recordAdded(stack, change.getCreate().getService()));
     } else if (change.getUpdate().hasService()) {
-      amended.getUpdateBuilder().setService(recordAdded(change.getUpdate().getService()));
+      amended.getUpdateBuilder().setService(recordAdded(stack, change.getUpdate().getService()));
     }
     return amended.build();
   }
 
-  private Service recordAdded(Service service) {
+  private Service recordAdded(Stack stack, Service service) {
     var needed = findNeeded(service);
-    var earlier = state.serviceByName(service.getSpec().getName());
-    if (earlier != null) {
-      needed.removeAll(findNeeded(earlier));
-    }
+    needed.removeAll(findRecorded(stack, service.getSpec().getName()));
     return record(service, needed);
   }
 

@@ -133,10 +133,12 @@ public record SettleExceptions(SettleExceptionsRequest request, boolean isContin
               + " are upgraded, and \"skein swarm upgrade\" has ended");
     }
     for (var stack : state.objects(Kinds.STACK).values()) {
-      if (Stacks.latest(stack).getRecordsExceptions() && Stacks.hasStepsLeft(state, stack)) {
+      if (request.getServicesCount() == 0
+          && Stacks.latest(stack).getRecordsExceptions()
+          && Stacks.hasStepsLeft(state, stack)) {
         throw Rejection.precondition(
             "stack %s has been deploying since the upgrade, and may need further exceptions:"
-                + " repeat the command when that deployment has ended",
+                + " name the services, or repeat the command when that deployment has ended",
             stack.getSpec().getName());
       }
     }

@@ -1,5 +1,6 @@
 package dev.skein.manager.stack;
 
+import dev.skein.manager.exception.ExceptionMigration;
 import dev.skein.manager.service.state.ServiceExceptions;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.cluster.FeatureLevels;
@@ -75,8 +76,13 @@ final class StackExceptions {
     return Stacks.definition(before, Stacks.latest(stack)).getServicesList().stream()
         .map(each -> each.getSpec().getName())
         .filter(name -> after.serviceByName(name) == null)
-        .map(name -> find(before, stack, name))
-        .filter(held -> held.getGrantedCount() + held.getUnconfirmedCount() > 0)
+        .map(name ->
+            find(before, stack, name).toBuilder()
+                .clearRecorded()
+                .addAllRecorded(ExceptionMigration.findRecorded(before, stack, name))
+                .build())
+        .filter(held ->
+            held.getGrantedCount() + held.getUnconfirmedCount() + held.getRecordedCount() > 0)
         .toList();
   }
 

@@ -257,6 +257,39 @@ class RecordedExceptionsTest extends ReviewedStack {
   }
 
   @Test
+  void aServiceThatSuchADeploymentRecreatesRegainsNoClosedException() throws Rejection {
+    deployed();
+    spec("web").getModeBuilder().getGlobalBuilder();
+    file.setRollbackOnFailure(true).setTimeout(Times.proto(Duration.ofMinutes(1)));
+    spec("slow").getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.id==none");
+    deploy();
+    world.passWorking(Duration.ofSeconds(30));
+    migrate();
+    carryOut(settling(true));
+    assertThat(service("web").getSpec().getMode().hasGlobal()).isTrue();
+
+    world.passWorking(Duration.ofMinutes(2));
+
+    assertThat(service("web").getSpec().getMode().hasGlobal()).isFalse();
+    assertThat(service("web").getSpec().getTaskFirewallAllowList()).isEmpty();
+  }
+
+  @Test
+  void suchADeploymentDoesNotDelayADecisionAboutNamedServices() throws Rejection {
+    deployed();
+    useContainer("late");
+    depend("late", "db", DependencyCondition.DEPENDENCY_CONDITION_STARTED);
+    deploy();
+    migrate();
+    assertThat(world.state().serviceByName("late")).isNull();
+
+    carryOut(settling(true, "web"));
+    finish();
+
+    assertThat(listed(true)).containsExactly("late metadata", "late ports");
+  }
+
+  @Test
   void aRestoreKeepsPortsOpenOnMachinesThatTheBackupDoesNotKnow() throws Exception {
     deployed();
 

@@ -6,15 +6,18 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.Losses;
+import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.manager.volume.plan.VolumeClaimPlanner;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.session.VolumeReportSanitizer;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.node.NodeStates;
+import dev.skein.model.replica.VolumeSharing;
 import dev.skein.model.service.Mode;
 import dev.skein.model.stack.SharedVolumes;
 import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.volume.DataMount;
 import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.Change;
@@ -28,6 +31,7 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeAnswer;
 import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.proto.v1.VolumeQuestion;
+import dev.skein.proto.v1.Workload;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import java.time.Duration;
@@ -113,11 +117,9 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
     }
     // An update that abandons or moves volumes has its own changes of the nodes' claims.
     var mayTie = isAdmin && admitted.changes().stream().noneMatch(it -> it.getUpdate().hasNode());
-    // Docker's client creates a stack's services one by one, so an earlier one may have just
-    // written the files.
-    Predicate<Added> ties =
-        added -> mayTie && added.writes && !SharedVolumes.spreads(spec) && !isKnown(state, added);
-    var verdict = new Verdict(state, List.of(spec), ties);
+    // A writer is pinned at its first start anyway. A reader's pin would outlast the copying of its
+    // files to the other nodes, and would keep it from failing over.
+    var verdict = new Verdict(state, List.of(spec), added -> mayTie && added.writes);
     var warnings = new ArrayList<>(admitted.warnings());
     warnings.addAll(verdict.warnings);
     warnings.addAll(Losses.texts(verdict.losses));
@@ -127,11 +129,16 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
     return new AdmissionResult(admitted.id(), changes, warnings, losses);
   }
 
-  /// Whether a service mounts the path or has left a claim to it, so that the rules for claims
-  /// apply.
+  /// Whether a service writes to the path or has left a claim to it, so that the rules for claims
+  /// apply. Docker's client creates a stack's services one by one, so an earlier one may have just
+  /// written the files.
   private static boolean isKnown(ClusterState state, Added added) {
     return state.services().values().stream()
-            .anyMatch(service -> VolumeLocator.mounts(service, added.source))
+            .map(service -> service.getSpec().getTaskTemplate())
+            .anyMatch(task ->
+                NodePaths.writesTo(task.getContainerSpec(), added.path)
+                    || DataMount.written(task).stream()
+                        .anyMatch(mount -> mount.source().equals(added.source)))
         || VolumeClaimHolders.of(state).stream()
             .flatMap(node -> node.getVolumeClaimsList().stream())
             .anyMatch(claim -> claim.getVolume().equals(added.source));
@@ -274,12 +281,33 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
                 homes.isEmpty()
                     ? "its constraints exclude that node"
                     : "its other data is on node " + names(homes)));
-      } else if (!ties || (places.size() > 1 && !added.writes)) {
-        warnings.add(
-            "only node %s has files in %s: keep %s there with the constraint node.hostname==NAME"
-                .formatted(names(places), added.path, name));
       } else {
+        place(added, places.stream().filter(node -> !hasMember(node, service)).toList(), ties);
+      }
+    }
+
+    /// Whether another service of the workload group is on the node, so that the files are its own.
+    private boolean hasMember(Node node, Service service) {
+      return WorkloadGroups.members(state, service).stream()
+          .filter(member -> !member.getSpec().getName().equals(service.getSpec().getName()))
+          .flatMap(member -> state.tasksOfService(member.getId()).stream())
+          .anyMatch(task -> task.getNodeId().equals(node.getId()));
+    }
+
+    private void place(Added added, List<Node> places, boolean ties) {
+      if (places.isEmpty()) {
+        return;
+      }
+      var name = added.spec.getName();
+      var text =
+          "only node %s has files in %s: keep %s there with the constraint node.hostname==NAME"
+              .formatted(names(places), added.path, name);
+      if (ties && (added.writes || places.size() == 1)) {
         tie(added, places);
+      } else if (added.writes) {
+        add(added, Losses.of(LossType.LOSS_TYPE_DATA, name, "%s", text));
+      } else {
+        warnings.add(text);
       }
     }
 
@@ -304,9 +332,12 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
     }
 
     private void tie(Added added, List<Node> places) {
-      var chosen = SharedVolumes.spreads(added.spec) ? places : places.subList(0, 1);
-      var slots = Math.clamp(SharedVolumes.tasks(added.spec), 1, VolumeLocator.SLOT_MAX);
-      for (var first = 0; first < Math.min(chosen.size(), slots); first++) {
+      var spreads = SharedVolumes.spreads(added.spec);
+      var tasks = Math.clamp(SharedVolumes.tasks(added.spec), 1, VolumeLocator.SLOT_MAX);
+      var chosen = places.subList(0, spreads ? Math.min(places.size(), tasks) : 1);
+      // Spread writers each have their own files, so the remaining replicas start on other nodes.
+      var slots = spreads && added.writes && !sharesFiles(added.spec) ? chosen.size() : tasks;
+      for (var first = 0; first < chosen.size(); first++) {
         var claim =
             VolumeClaim.newBuilder().setService(added.spec.getName()).setVolume(added.source);
         for (var slot = first + 1; slot <= slots; slot += chosen.size()) {
@@ -334,6 +365,10 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
                 names(others)));
       }
     }
+  }
+
+  private static boolean sharesFiles(ServiceSpec spec) {
+    return VolumeSharing.isTogether(spec) || spec.getWorkload() == Workload.WORKLOAD_STATELESS;
   }
 
   private static String names(List<Node> nodes) {

@@ -15,6 +15,7 @@ import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.StackService;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeAnswer;
+import dev.skein.proto.v1.Workload;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -147,10 +148,14 @@ class FoundDataTest extends StackWorld {
   }
 
   private AdmissionResult created() throws Rejection {
+    return created(true);
+  }
+
+  private AdmissionResult created(boolean isAdmin) throws Rejection {
     var request = CreateServiceRequest.newBuilder().setSpec(spec("db")).build();
     var creation = new Mutation.CreateService(request, ids.next(), world.now());
     var admitted = new TrialState(world.state(), world.now()).check(creation);
-    return found().amend(world.state(), request.getSpec(), admitted, true);
+    return found().amend(world.state(), request.getSpec(), admitted, isAdmin);
   }
 
   @Test
@@ -160,6 +165,76 @@ class FoundDataTest extends StackWorld {
     created().changes().forEach(world::change);
     world.passWorking(Duration.ofSeconds(10));
     assertThat(nodes()).containsExactly("b");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void oneSpreadWriterGoesToTheFilesAndTheOthersGetTheirOwn(boolean isDeployed) throws Rejection {
+    mount("/srv/pg");
+    spec("db").getModeBuilder().getReplicatedBuilder().setReplicas(2);
+    spec("db").getTaskTemplateBuilder().getPlacementBuilder().setMaxReplicas(1);
+    onB.getFoundBuilder().addPaths("/srv/pg");
+
+    if (isDeployed) {
+      var specs = List.of(spec("db").build());
+      commit(found().amend(world.state(), specs, dryRun(), true));
+    } else {
+      created().changes().forEach(world::change);
+    }
+    world.passWorking(Duration.ofSeconds(10));
+
+    assertThat(world.live(service("db").getId()))
+        .map(task -> task.getSlot() + " on " + task.getNodeId())
+        .containsExactlyInAnyOrder("1 on b", "2 on a");
+  }
+
+  @Test
+  void aWriterThatCannotBeSentToItsFilesNeedsConsentOrAConstraint() throws Rejection {
+    var mount = mount("/srv/pg");
+    onB.getFoundBuilder().addPaths("/srv/pg");
+    assertThat(created(false).losses()).map(Loss::getNeedsConsent).containsExactly(true);
+
+    mount.setReadOnly(true);
+    assertThat(created(false).losses()).isEmpty();
+
+    mount.setReadOnly(false);
+    spec("db").getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.id==b");
+    assertThat(created(false).losses()).isEmpty();
+  }
+
+  @Test
+  void aServiceThatReadsAParentDirectoryDoesNotHideAWritersFiles() throws Rejection {
+    mount("/srv/pg");
+    var monitor = spec("db").clone().setName("monitor");
+    monitor.getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.id==b");
+    var read = monitor.getTaskTemplateBuilder().getContainerSpecBuilder().getMountsBuilder(0);
+    read.setSource("/srv").setReadOnly(true);
+    createByHand(monitor);
+    world.passWorking(Duration.ofSeconds(10));
+    onB.getFoundBuilder().addPaths("/srv/pg");
+
+    assertThat(created(false).losses()).map(Loss::getNeedsConsent).containsExactly(true);
+    created().changes().forEach(world::change);
+    world.passWorking(Duration.ofSeconds(10));
+    assertThat(nodes()).containsExactly("b");
+  }
+
+  @Test
+  void aMemberIsNotSentToTheFilesOfAnotherMemberOfItsGroup() throws Rejection {
+    mount("/srv/pg");
+    spec("db").setWorkload(Workload.WORKLOAD_CLUSTERED).setWorkloadGroup("pg");
+    var member = spec("db").clone().setName("member");
+    member.getTaskTemplateBuilder().getPlacementBuilder().addConstraints("node.id==b");
+    createByHand(member);
+    world.passWorking(Duration.ofSeconds(10));
+    onB.getFoundBuilder().addPaths("/srv/pg");
+
+    var created = created();
+    created.changes().forEach(world::change);
+    world.passWorking(Duration.ofSeconds(10));
+
+    assertThat(created.warnings()).noneMatch(warning -> warning.contains("has files in"));
+    assertThat(nodes()).containsExactly("a");
   }
 
   @Test

@@ -18,6 +18,7 @@ import dev.skein.proto.v1.NodeVolumeNames;
 import dev.skein.proto.v1.Task;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -277,6 +278,35 @@ class ProjectDataTest extends StackWorld {
     world.passWorking(ofSeconds(30));
     assertThat(deployed().getLossesList()).isEmpty();
     assertThat(nodes("db")).containsExactly("a");
+  }
+
+  @Test
+  void aReaderNeedsConsentToChooseAmongCopiesUnlessEveryNodeHasOne() throws Rejection {
+    reports("a", List.of("data"), List.of());
+    reports("b", List.of("data"), List.of());
+    mount("web", "data").setReadOnly(true);
+    assertThat(dryRun().answer().getLossesList()).isEmpty();
+
+    var description = Objects.requireNonNull(world.state().node("a")).getDescription();
+    var empty = description.toBuilder().setHostname("c").clearVolumes();
+    world.node("c", node -> node.setDescription(empty));
+    assertThat(dryRun().answer().getLossesList()).map(Loss::getNeedsConsent).containsExactly(true);
+  }
+
+  @Test
+  void aReaderOfASubdirectoryOfSpreadWritersNeedsNoConsent() throws Rejection {
+    mount("app", "/srv/app");
+    replicas("app", 2);
+    spec("app").getTaskTemplateBuilder().getPlacementBuilder().setMaxReplicas(1);
+    deployed();
+    var description = Objects.requireNonNull(world.state().node("a")).getDescription();
+    world.node("c", node -> node.setDescription(description.toBuilder().setHostname("c")));
+    mount("web", "/srv/app/static").setReadOnly(true);
+
+    var answer = dryRun().answer();
+
+    assertThat(answer.getLossesList()).isEmpty();
+    assertThat(answer.getWarningsList()).anyMatch(warning -> warning.contains("also has data"));
   }
 
   @Test

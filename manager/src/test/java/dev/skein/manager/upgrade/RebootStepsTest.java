@@ -322,7 +322,11 @@ class RebootStepsTest {
     workers("w");
     var after = Times.proto(Duration.ofSeconds(5));
     edit("w", node -> node.getSpecBuilder().setEphemeral(true).setEphemeralAfter(after));
-    assertThat(start("w")).singleElement().asString().startsWith("node w is ephemeral");
+    assertThat(start("w"))
+        .singleElement()
+        .asString()
+        .startsWith("node w is ephemeral")
+        .contains("wait");
     rest();
     shutDown("w");
     edit("w", node -> node.getStatusBuilder().setSince(Times.timestamp(world.now())));

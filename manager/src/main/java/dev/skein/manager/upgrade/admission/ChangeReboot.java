@@ -40,8 +40,8 @@ public record ChangeReboot(RebootRequest request, String id, Instant now)
   private static final int TIMEOUT_SECONDS_MIN = 30;
   private static final int MACHINES_NAMED_MAX = 10;
   private static final String EPHEMERAL =
-      "node %s is ephemeral: if it is not back within --timeout, it can be removed, and its"
-          + " replicas then start without their volumes' data";
+      "node %s is ephemeral: if it is not back within --timeout, it can be removed, and"
+          + " replicas with data on it wait until it joins again";
 
   @Override
   public AdmissionResult decide(ClusterState state) throws Rejection {

@@ -24,15 +24,15 @@ public final class MountWarnings {
 
   private MountWarnings() {}
 
-  /// Names the other copies of data that a claim has chosen for the service.
+  /// Names the other copies of data whose choice needs no consent.
   ///
   /// @param state before the change
   static List<String> of(ClusterState state, Service service) {
     return otherCopies(state, service, false);
   }
 
-  /// Names the data that the service writes to and that several nodes have, if no replica has used
-  /// the copy that it would get.
+  /// Names the data that several nodes have, if no replica has used the copy that the service would
+  /// get. This choice also binds the services that mount the data later.
   ///
   /// @param state before the change
   public static List<String> guessedCopies(ClusterState state, Service service) {
@@ -57,8 +57,7 @@ public final class MountWarnings {
         var chosen = homes.values().stream().map(VolumeLocator.Home::node).distinct().toList();
         var others = holders.stream().filter(node -> !chosen.contains(node)).toList();
         var isGuess =
-            DataMount.written(spec.getTaskTemplate()).stream()
-                    .anyMatch(mount -> mount.source().equals(source))
+            !mayReadAnyCopy(state, service, source, holders)
                 && chosen.stream()
                     .flatMap(node -> node.getVolumeClaimsList().stream())
                     .noneMatch(claim -> claim.getVolume().equals(source));
@@ -74,6 +73,23 @@ public final class MountWarnings {
       }
     }
     return warnings;
+  }
+
+  /// Whether the service only reads the source, and that is a path, which only claims show, or a
+  /// volume that a seed or the user has put on every node.
+  private static boolean mayReadAnyCopy(
+      ClusterState state, Service service, String source, List<Node> holders) {
+    var needs = NodeRequirements.of(service);
+    var isEverywhere =
+        state.nodes().values().stream().filter(needs::constraintsHold).allMatch(holders::contains);
+    return DataMount.of(service.getSpec().getTaskTemplate()).stream()
+        .filter(mount -> mount.source().equals(source))
+        .map(DataMount::spec)
+        .allMatch(mount ->
+            mount.getReadOnly()
+                && (isEverywhere
+                    || NodePaths.isPath(source)
+                    || !mount.getVolumeOptions().getSeedImage().isEmpty()));
   }
 
   /// Names the replicas that a drain stops because of a path.

@@ -5,13 +5,16 @@ import static java.util.stream.Collectors.toSet;
 
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
+import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.network.FirewallExceptions;
 import dev.skein.model.node.NodeStates;
 import dev.skein.proto.v1.Change;
+import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.SettleExceptionsRequest;
@@ -81,15 +84,27 @@ public record SettleExceptions(SettleExceptionsRequest request, boolean isContin
   public SettleExceptionsResponse preview(ClusterState state) throws Rejection {
     var settlements = plan(state);
     var obstacles =
-        Stream.concat(
+        Stream.of(
                 settlements.stream().flatMap(each -> each.obstacles().stream()),
-                findContainers(state).filter(_ -> isContinued).map(StandaloneContainer::obstacle))
+                findContainers(state).filter(_ -> isContinued).map(StandaloneContainer::obstacle),
+                explainOlderNodes(state).filter(_ -> request.getClose()))
+            .flatMap(each -> each)
             .toList();
     return SettleExceptionsResponse.newBuilder()
         .setSettled(settlements.stream().mapToInt(each -> each.settled().size()).sum())
         .setRemaining(obstacles.size())
         .addAllWarnings(obstacles.stream().limit(OBSTACLES_MAX).toList())
         .build();
+  }
+
+  /// Such a node ignores the defaults, and so lets its tasks and ports work as with an exception.
+  private static Stream<String> explainOlderNodes(ClusterState state) {
+    return state.nodes().values().stream()
+        .filter(NodeStates::isReady)
+        .filter(node -> FeatureLevels.level(node) < Feature.FEATURE_SAFE_DEFAULTS_VALUE)
+        .map(node ->
+            "node %s still runs release %s, and keeps that access open until you upgrade it"
+                .formatted(NodeNames.of(node), FeatureLevels.PREVIOUS_RELEASE));
   }
 
   /// Returns the ids of the containers for which the request has not taken effect.

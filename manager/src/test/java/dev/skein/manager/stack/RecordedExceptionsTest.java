@@ -290,6 +290,22 @@ class RecordedExceptionsTest extends ReviewedStack {
   }
 
   @Test
+  void closeDoesNotSucceedWhileANodeOfThePreviousReleaseKeepsTheAccessOpen() throws Rejection {
+    deployed();
+    migrate();
+    editNode(node -> node.setFeatureLevel(FeatureLevels.OLDEST_PEER));
+    carryOut(settling(true));
+
+    var result = settling(true).preview(world.state());
+    assertThat(result.getRemaining()).isOne();
+    assertThat(result.getWarningsList()).singleElement().asString().contains("node a", "upgrade");
+    assertThat(settling(false).preview(world.state()).getRemaining()).isZero();
+
+    editNode(node -> node.setFeatureLevel(FeatureLevels.PROGRAM));
+    assertThat(settling(true).preview(world.state()).getRemaining()).isZero();
+  }
+
+  @Test
   void aRestoreKeepsPortsOpenOnMachinesThatTheBackupDoesNotKnow() throws Exception {
     deployed();
 

@@ -16,6 +16,7 @@ import dev.skein.model.node.NodeStates;
 import dev.skein.model.replica.VolumeSharing;
 import dev.skein.model.service.Mode;
 import dev.skein.model.stack.SharedVolumes;
+import dev.skein.model.task.TaskStates;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.DataMount;
 import dev.skein.model.volume.Mounts;
@@ -39,8 +40,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /// The data that nodes have for the mounts which a change adds, and that the state does not show:
 /// in paths, in Docker's volumes, and in volumes that were just filled. Pure, except for [#ask].
@@ -331,17 +335,36 @@ public record FoundData(Map<String, VolumeAnswer> answers) {
       return homes.stream().map(node -> nodes.getOrDefault(node.getId(), node)).distinct().toList();
     }
 
+    /// Returns the slots of that many replicas. Scaling down may have left gaps in those in use.
+    private List<Integer> findSlots(ServiceSpec spec, int count) {
+      var stored = state.serviceByName(spec.getName());
+      var used = new TreeSet<Integer>();
+      if (stored != null) {
+        used.addAll(stored.getStoppedSlotsList());
+        state.tasksOfService(stored.getId()).stream()
+            .filter(TaskStates::wantsToRun)
+            .forEach(task -> used.add(task.getSlot()));
+      }
+      return Stream.concat(used.stream(), IntStream.rangeClosed(1, count).boxed())
+          .filter(slot -> slot >= 1 && slot <= VolumeLocator.SLOT_MAX)
+          .distinct()
+          .limit(count)
+          .sorted()
+          .toList();
+    }
+
     private void tie(Added added, List<Node> places) {
       var spreads = SharedVolumes.spreads(added.spec);
       var tasks = Math.clamp(SharedVolumes.tasks(added.spec), 1, VolumeLocator.SLOT_MAX);
       var chosen = places.subList(0, spreads ? Math.min(places.size(), tasks) : 1);
       // Spread writers each have their own files, so the remaining replicas start on other nodes.
-      var slots = spreads && added.writes && !sharesFiles(added.spec) ? chosen.size() : tasks;
+      var count = spreads && added.writes && !sharesFiles(added.spec) ? chosen.size() : tasks;
+      var slots = findSlots(added.spec, count);
       for (var first = 0; first < chosen.size(); first++) {
         var claim =
             VolumeClaim.newBuilder().setService(added.spec.getName()).setVolume(added.source);
-        for (var slot = first + 1; slot <= slots; slot += chosen.size()) {
-          claim.addSlots(slot);
+        for (var index = first; index < slots.size(); index += chosen.size()) {
+          claim.addSlots(slots.get(index));
         }
         var node = chosen.get(first);
         var claims = VolumeClaimPlanner.merged(node.getVolumeClaimsList(), List.of(claim.build()));

@@ -14,6 +14,7 @@ import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.StackService;
 import dev.skein.proto.v1.Task;
+import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.VolumeAnswer;
 import dev.skein.proto.v1.Workload;
 import java.time.Duration;
@@ -235,6 +236,30 @@ class FoundDataTest extends StackWorld {
 
     assertThat(created.warnings()).noneMatch(warning -> warning.contains("has files in"));
     assertThat(nodes()).containsExactly("a");
+  }
+
+  @Test
+  void aReplicaInASlotThatScalingDownHasLeftGoesToTheFilesOfANewMount() throws Rejection {
+    spec("db").getTaskTemplateBuilder().setRuntime("container");
+    container("db").setImage("app");
+    spec("db").getModeBuilder().getReplicatedBuilder().setReplicas(2);
+    createByHand(spec("db"));
+    world.workExcept(task -> task.getSlot() == 1).scale(service("db").getId(), 1).work();
+    assertThat(world.live(service("db").getId())).map(Task::getSlot).containsExactly(2);
+    spec("db").getModeBuilder().getReplicatedBuilder().setReplicas(1);
+    mount("/srv/pg");
+    onB.getFoundBuilder().addPaths("/srv/pg");
+
+    var request = UpdateServiceRequest.newBuilder().setRef("db").setSpec(spec("db")).build();
+    var update = new Mutation.UpdateService(request, world.now());
+    var admitted = new TrialState(world.state(), world.now()).check(update);
+    found()
+        .amend(world.state(), request.getSpec(), admitted, true)
+        .changes()
+        .forEach(world::change);
+
+    world.passWorking(Duration.ofSeconds(30));
+    assertThat(nodes()).containsExactly("b");
   }
 
   @Test

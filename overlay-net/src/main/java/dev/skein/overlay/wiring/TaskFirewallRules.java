@@ -88,9 +88,10 @@ record TaskFirewallRules(
           .formatted(name().toLowerCase(Locale.ROOT));
     }
 
-    /// `nft` needs the match of the protocols to know the type of the port.
+    /// `nft` needs the match of the protocols to know the type of the port. These names are its
+    /// keywords. Any other would need `/etc/protocols`, which a minimal system lacks.
     String note() {
-      return ("meta nfproto %s meta l4proto { tcp, udp, sctp, icmp, ipv6-icmp } update @%s { ct"
+      return ("meta nfproto %s meta l4proto { tcp, udp, sctp, icmp, icmpv6 } update @%s { ct"
               + " original %3$s saddr . ct original %3$s daddr . ct protocol . ct original"
               + " proto-dst }")
           .formatted(name().toLowerCase(Locale.ROOT), set, header);

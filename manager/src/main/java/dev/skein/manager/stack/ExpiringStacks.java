@@ -46,6 +46,8 @@ public final class ExpiringStacks {
   /// The time that users then get to correct the clock, or to renew the stack.
   private static final Duration REPRIEVE = Duration.ofDays(1);
 
+  private static final String POSTPONED = "the expiry is postponed: ";
+
   private ExpiringStacks() {}
 
   /// The stack with the request's expiry. Only a new or an expiring stack can get one.
@@ -107,8 +109,7 @@ public final class ExpiringStacks {
     var end = Times.instant(expiry.getAt());
     if (!expiry.getReached()) {
       if (now.isAfter(end.plus(LATE_MAX))) {
-        var later = expiry.toBuilder().setAt(Times.timestamp(now.plus(REPRIEVE)));
-        return List.of(ChangeSets.update(Kinds.STACK, stack.toBuilder().setExpiry(later).build()));
+        return List.of(postponed(stack, now));
       }
       if (!end.isAfter(now)) {
         return List.of(reached(stack, expiry.getVolumes(), now));
@@ -122,19 +123,46 @@ public final class ExpiringStacks {
       return StackRevisions.removal(stack);
     }
     var trial = new TrialState(state, now);
+    var isStuck = false;
     try {
       var _ = ResourceSteps.removeAll(trial, name);
-      trial.apply(RemovedRoutes.of(state, trial.state(), stack.getId()).changes());
     } catch (Rejection tooLarge) {
       // Nobody could remove such a service. The other objects go, and the stack stays listed.
-      return trial.changes();
+      isStuck = true;
     }
-    if (!trial.changes().isEmpty() || (expiry.getVolumes() && mayHaveVolumes(state, stack))) {
+    try {
+      trial.apply(RemovedRoutes.of(state, trial.state(), stack.getId()).changes());
+    } catch (Rejection noRoom) {
+      return List.of(postponed(explained(stack, noRoom), now));
+    }
+    if (isStuck
+        || !trial.changes().isEmpty()
+        || (expiry.getVolumes() && mayHaveVolumes(state, stack))) {
       return trial.changes();
     }
     var last = new ArrayList<Change>(expiry.getTags() ? untagged(state, stack) : List.of());
     last.addAll(StackRevisions.removal(stack));
     return last;
+  }
+
+  private static Change postponed(Stack stack, Instant now) {
+    var later = stack.toBuilder();
+    later.getExpiryBuilder().clearReached().setAt(Times.timestamp(now.plus(REPRIEVE)));
+    return ChangeSets.update(Kinds.STACK, later.build());
+  }
+
+  /// Adds the reason for a postponement to the stack's history, once for each revision.
+  private static Stack explained(Stack stack, Rejection reason) {
+    var revisions = stack.getRevisionsList();
+    if (revisions.isEmpty() || revisions.getLast().getMessage().contains(POSTPONED)) {
+      return stack;
+    }
+    var earlier = revisions.getLast().getMessage();
+    var explained = stack.toBuilder();
+    explained
+        .getRevisionsBuilder(revisions.size() - 1)
+        .setMessage(earlier + (earlier.isEmpty() ? "" : "; ") + POSTPONED + reason.getMessage());
+    return explained.build();
   }
 
   /// When the stack's objects were created.

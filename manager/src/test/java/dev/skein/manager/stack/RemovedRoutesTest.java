@@ -1,18 +1,19 @@
 package dev.skein.manager.stack;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
-import dev.skein.model.route.RouteText;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.CreateServiceRequest;
 import dev.skein.proto.v1.RemoveServiceRequest;
 import dev.skein.proto.v1.ServiceSpec;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /// The protected paths of removed services stay closed while a less protected route covers them.
@@ -24,8 +25,9 @@ class RemovedRoutesTest extends ReviewedStack {
     return removed;
   }
 
-  private void createOutside(String name, String route) throws Rejection {
-    var spec = ServiceSpec.newBuilder().setName(name).addRoutes(RouteText.parse(route));
+  private void createOutside(String name, String... routes) throws Rejection {
+    var spec = ServiceSpec.newBuilder().setName(name);
+    routes(spec, routes);
     spec.getTaskTemplateBuilder().getContainerSpecBuilder().setImage("nginx");
     var request = CreateServiceRequest.newBuilder().setSpec(spec).build();
     carryOut(new Mutation.CreateService(request, ids.next(), world.now()));
@@ -39,6 +41,54 @@ class RemovedRoutesTest extends ReviewedStack {
     routes("web", "a.test:80");
     routes("admin", "a.test/admin:80,basic-auth=users", "a.test/public:81");
     deployed();
+  }
+
+  /// Deploys the admin path, and closes 63 paths of 1 KiB, beside which it doesn't fit.
+  private void deployWithoutRoom() throws Rejection {
+    routes("admin", "a.test/admin%s:80,basic-auth=users".formatted("n".repeat(1000)));
+    deployed();
+    createOutside("site", "a.test:80");
+    for (var from : List.of(100, 121, 142)) {
+      var paths =
+          IntStream.range(from, from + 21)
+              .mapToObj(n -> "a.test/%d%s:80,allow=10.0.0.0/8".formatted(n, "x".repeat(995)));
+      createOutside("old", paths.toArray(String[]::new));
+      remove("old");
+    }
+    assertThat(closed()).hasSize(63);
+  }
+
+  @Test
+  void aRemovalIsRefusedIfItsPathCannotStayClosed() throws Rejection {
+    deployWithoutRoom();
+
+    assertThatThrownBy(() -> remove("admin")).hasMessageContainingAll("64 KiB", "--route-rm");
+    assertThatThrownBy(() -> admission().remove(world.state(), "shop", true))
+        .hasMessageContaining("64 KiB");
+    createOutside("other", "b.test:80,allow=10.0.0.0/8");
+    assertThat(remove("other").losses()).isEmpty();
+
+    var opened = carryOut(updating("admin", ServiceSpec.Builder::clearRoutes));
+    assertThat(opened.losses()).singleElement().matches(it -> it.getNeedsConsent());
+    assertThat(remove("admin").losses()).isEmpty();
+    assertThat(closed()).hasSize(63);
+  }
+
+  @Test
+  void anExpiryIsPostponedWhileItsPathCannotStayClosed() throws Rejection {
+    deployWithoutRoom();
+
+    world.change(
+        ExpiringStacks.reached(StackViews.stack(world.state(), "shop"), false, world.now()));
+    world.passWorking(Duration.ofSeconds(5));
+    assertThat(names()).contains("admin");
+    assertThat(StackViews.stack(world.state(), "shop").getRevisionsList().getLast().getMessage())
+        .contains("expiry is postponed", "64 KiB");
+
+    remove("site");
+    world.pass(Duration.ofDays(1));
+    world.passWorking(Duration.ofSeconds(5));
+    assertThat(names()).doesNotContain("admin");
   }
 
   @Test

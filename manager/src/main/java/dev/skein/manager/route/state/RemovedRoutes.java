@@ -1,6 +1,7 @@
 package dev.skein.manager.route.state;
 
 import dev.skein.common.text.UserText;
+import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.route.RouteGuards;
 import dev.skein.model.route.Routes;
@@ -14,13 +15,13 @@ import java.util.ArrayList;
 import java.util.List;
 
 /// Keeps the protected paths of removed services closed, where a less protected route would serve
-/// them. A removal can't be refused for that: Docker's client has no way to consent, and removes a
-/// stack's services one by one. Pure.
+/// them. A removal can't ask for consent instead: Docker's client has no way to give it, and
+/// removes a stack's services one by one. Pure.
 ///
 /// @param changes to commit no later than the removal
 /// @param notes tell the user what stays closed
 public record RemovedRoutes(List<Change> changes, List<String> notes) {
-  /// The size of all held routes. Beyond it, the review reports the paths that a removal opens.
+  /// The size of all held routes. A removal that would exceed it is refused.
   static final int BYTES_MAX = 64 << 10;
 
   private static final int ADDRESSES_NAMED = 3;
@@ -29,7 +30,9 @@ public record RemovedRoutes(List<Change> changes, List<String> notes) {
   /// Compares the states around a removal.
   ///
   /// @param stackId the stack that is removed too; empty if there is none
-  public static RemovedRoutes of(ClusterState before, ClusterState after, String stackId) {
+  /// @throws Rejection if there is no room for the paths that must stay closed
+  public static RemovedRoutes of(ClusterState before, ClusterState after, String stackId)
+      throws Rejection {
     var cluster = before.cluster();
     if (cluster == null || FeatureLevels.level(cluster) < Feature.FEATURE_SAFE_DEFAULTS_VALUE) {
       return NONE;
@@ -39,15 +42,22 @@ public record RemovedRoutes(List<Change> changes, List<String> notes) {
     held.removeIf(route -> ClusterRoutes.isTaken(before, route));
     var added = hold(old, RouteTable.withoutHeld(after, stackId, held));
     held.addAll(added);
-    if (held.equals(cluster.getHeldRoutesList())
-        || held.stream().mapToInt(Route::getSerializedSize).sum() > BYTES_MAX) {
+    if (held.equals(cluster.getHeldRoutesList())) {
       return NONE;
+    }
+    var addresses = UserText.some(added.stream().map(Routes::address).toList(), ADDRESSES_NAMED);
+    if (!added.isEmpty() && held.stream().mapToInt(Route::getSerializedSize).sum() > BYTES_MAX) {
+      throw Rejection.exhausted(
+          "the cluster's limit of %d KiB of closed routes is reached, so the removal would open %s"
+              + " to a less protected route: to accept that, first run \"skein service update"
+              + " --route-rm ADDRESS SERVICE\"; to keep the protection, scale the service to 0"
+              + " instead, or first remove the less protected route",
+          BYTES_MAX >> 10, addresses);
     }
     var changed = cluster.toBuilder().clearHeldRoutes().addAllHeldRoutes(held).build();
     var note =
         "%s stays closed, because a less protected route would serve it: to open it, give a service a route with that address"
-            .formatted(
-                UserText.some(added.stream().map(Routes::address).toList(), ADDRESSES_NAMED));
+            .formatted(addresses);
     return new RemovedRoutes(
         List.of(ChangeSets.update(Kinds.CLUSTER, changed)),
         added.isEmpty() ? List.of() : List.of(note));

@@ -20,6 +20,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.ServiceAdmission;
 import dev.skein.manager.service.protection.PendingSteps;
 import dev.skein.manager.volume.admission.OmittedMounts;
+import dev.skein.manager.volume.admission.PinnedReplicaLimit;
 import dev.skein.manager.volume.admission.RepositoryAdmission;
 import dev.skein.manager.volume.admission.SharingRules;
 import dev.skein.manager.volume.admission.VolumeWarnings;
@@ -146,6 +147,7 @@ public final class Admission {
     if (bringsSpec) {
       var service = Objects.requireNonNull(after.service(admitted.id()));
       SharingRules.check(state, after, service, SharingRules.findClient(mutation));
+      PinnedReplicaLimit.check(state, service);
       OmittedMounts.checkChange(state, after, service.getSpec().getName());
     }
     switch (mutation) {

@@ -15,6 +15,7 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceExceptions;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.admission.PinnedReplicaLimit;
 import dev.skein.manager.volume.admission.SharingRules;
 import dev.skein.manager.volume.state.SharingAdvice;
 import dev.skein.model.network.Lans;
@@ -315,6 +316,7 @@ final class DeploymentDryRun {
     if (revision.getRestores() == 0) {
       var deployed = Objects.requireNonNull(scratch.state().serviceByName(serviceName));
       SharingRules.check(before, scratch.state(), deployed, SharingAdvice.Client.COMPOSE);
+      PinnedReplicaLimit.check(before, deployed);
     }
     var running = step.running();
     if (running == null) {

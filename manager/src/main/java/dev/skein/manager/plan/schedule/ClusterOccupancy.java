@@ -86,6 +86,8 @@ final class ClusterOccupancy {
     for (var id : dirty.services()) {
       var service = next.service(id);
       if (service == null) {
+        // Its volume claims can now be evicted.
+        roomMade = true;
         requirements.keySet().removeIf(group -> group.serviceId().equals(id));
         continue;
       }
@@ -252,6 +254,11 @@ final class ClusterOccupancy {
   /// Returns why the node has no room for this task, which may use the capacity held for it.
   @Nullable NodeFilter refusalOf(Node node, Task task, NodeRequirements asked) {
     var refusal = refusalOf(node, group(task), asked, task.getId());
+    if (refusal == null
+        && asked.claimBytes() > 0
+        && !of(node.getId()).volumeClaims().hasRoom(state, node, task, asked)) {
+      return NodeFilter.VOLUME_CLAIMS;
+    }
     return refusal == null
             && !asked.written().isEmpty()
             && separate.isTaken(node, task, asked.written(), id -> isOrWillBeOn(node, id))
@@ -343,7 +350,7 @@ final class ClusterOccupancy {
 
   private void reserve(String nodeId, Task task, int sign) {
     var use = of(nodeId);
-    use.reserve(requirementsOf(task, state), task.getGenericResourcesList(), sign);
+    use.reserve(task, requirementsOf(task, state), sign);
     count(nodeId, task, sign);
     if (!runs(task)) {
       use.countStarting(group(task), sign);
@@ -411,7 +418,7 @@ final class ClusterOccupancy {
     }
     var use = of(task.getNodeId());
     if (reserves(task)) {
-      use.reserve(requirementsOf(task, at), task.getGenericResourcesList(), sign);
+      use.reserve(task, requirementsOf(task, at), sign);
     }
     if (isStopping(task)) {
       stopping.compute(task.getId(), (_, _) -> sign > 0 ? task : null);

@@ -22,6 +22,7 @@ public enum NodeFilter {
   HOST_PORT("host-mode port already in use"),
   MAX_REPLICAS("max replicas per node limit exceeded"),
   OTHER_REPLICA("data of another replica"),
+  VOLUME_CLAIMS("volume claim limit reached"),
   HELD("capacity held for the replacement of another task"),
   UNHEALTHY("tasks can't start"),
   STARTING("still starting other tasks of the service");

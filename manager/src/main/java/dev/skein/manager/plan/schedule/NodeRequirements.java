@@ -1,6 +1,7 @@
 package dev.skein.manager.plan.schedule;
 
 import dev.skein.common.text.LetterCase;
+import dev.skein.manager.volume.state.ClaimSizes;
 import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.UnclaimedVolumes;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -52,6 +53,7 @@ import org.jspecify.annotations.Nullable;
 /// @param featureLevel the lowest level of a program that understands the whole revision
 /// @param written the writable mounts whose files outlive a task
 /// @param shares the network shares that a node must have mounted
+/// @param claimBytes the size of the volume claims that pin one replica
 /// @param task the revision's template, for its mounts
 public record NodeRequirements(
     String runtime,
@@ -71,6 +73,7 @@ public record NodeRequirements(
     int featureLevel,
     List<DataMount> written,
     Shares.Required shares,
+    int claimBytes,
     TaskSpec task) {
   /// Aliases of architectures, with the names used for comparisons.
   private static final Map<String, String> ARCHITECTURES =
@@ -105,6 +108,7 @@ public record NodeRequirements(
         featureLevel(revision),
         DataMount.written(task),
         Shares.Required.of(service, task),
+        ClaimSizes.estimate(service, task, mount -> Shares.isShare(service, mount)),
         task);
   }
 
@@ -149,6 +153,7 @@ public record NodeRequirements(
         featureLevel,
         written,
         shares,
+        claimBytes,
         task);
   }
 

@@ -5,6 +5,7 @@ import dev.skein.common.text.UserText;
 import dev.skein.proto.v1.GenericResource;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Resources;
+import dev.skein.proto.v1.Task;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -30,6 +31,7 @@ final class NodeReservations {
   private long nanoCpus;
   private long memoryBytes;
   private final GenericResourceUse genericUse = new GenericResourceUse();
+  private final ClaimReservations volumeClaims = new ClaimReservations();
   private int taskCount;
   private final Map<Group, Integer> starting = new HashMap<>();
   private final Map<HostPort, Integer> hostPorts = new HashMap<>();
@@ -45,6 +47,12 @@ final class NodeReservations {
   }
 
   /// Reserves what a task needs or, with -1, gives it back.
+  void reserve(Task task, NodeRequirements requirements, int sign) {
+    reserve(requirements, task.getGenericResourcesList(), sign);
+    volumeClaims.reserve(task, requirements, sign);
+  }
+
+  /// Reserves or gives back only resources and ports.
   ///
   /// @param generic the generic resources that the task holds
   void reserve(NodeRequirements requirements, List<GenericResource> generic, int sign) {
@@ -85,6 +93,10 @@ final class NodeReservations {
 
   static <K> void add(Map<K, Integer> counts, K key, int sign) {
     counts.merge(key, sign, (a, b) -> a + b == 0 ? null : a + b);
+  }
+
+  ClaimReservations volumeClaims() {
+    return volumeClaims;
   }
 
   int taskCount() {

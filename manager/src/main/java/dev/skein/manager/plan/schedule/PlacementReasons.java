@@ -154,6 +154,7 @@ public final class PlacementReasons {
               .formatted(
                   UserText.count(occupancy.copiesOn(node.getId(), task.getServiceId()), "task"));
       case OTHER_REPLICA -> "another replica has the same volume or path there";
+      case VOLUME_CLAIMS -> "its volume claims are at their limit, so it can't pin another replica";
       case HELD -> "its free capacity is held for the replacement of another task";
       case UNHEALTHY -> "the node is unhealthy, and can't start tasks";
       case STARTING ->

@@ -78,6 +78,9 @@ final class WaitRecorder {
           "; mount the share there, or run \"skein service update --volume-roaming %s\" to use whatever a node has instead"
               .formatted(requirements.shares().service());
     }
+    if (refusals.has(NodeFilter.VOLUME_CLAIMS)) {
+      advice += "; add a node, or move volumes or remove services that have data there";
+    }
     explain(task, refusals.text(outcome) + advice);
   }
 

@@ -5,6 +5,7 @@ import dev.skein.manager.plan.schedule.TrialPlacement;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.vm.plan.MigrationRules;
 import dev.skein.manager.vm.state.Migrations;
+import dev.skein.manager.volume.state.ClaimSizes;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.node.NodeStates;
@@ -141,7 +142,7 @@ public final class MoveTargets {
         Stream.concat(
             node.getVolumeClaimsList().stream(),
             others.stream().flatMap(other -> other.claims().stream()));
-    return claims.mapToInt(VolumeClaim::getSerializedSize).sum() > VolumeClaimPlanner.BYTES_PER_NODE
+    return claims.mapToInt(VolumeClaim::getSerializedSize).sum() > ClaimSizes.BYTES_PER_NODE
         ? "the node has no room for more volume claims"
         : null;
   }

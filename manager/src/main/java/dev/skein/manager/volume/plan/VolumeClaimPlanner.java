@@ -7,6 +7,7 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotData;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.KeptDisks;
+import dev.skein.manager.volume.state.ClaimSizes;
 import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
@@ -41,11 +42,6 @@ import java.util.stream.Stream;
 ///
 /// Runs before the planners that replace tasks.
 public final class VolumeClaimPlanner implements Planner {
-
-  /// The room for one node's claims. Claims of removed services are evicted first, then new claims
-  /// are dropped.
-  public static final int BYTES_PER_NODE = 64 << 10;
-
   private record Key(String service, String volume) {}
 
   @Override
@@ -324,17 +320,17 @@ public final class VolumeClaimPlanner implements Planner {
   }
 
   private static List<VolumeClaim> bounded(List<VolumeClaim> claims, ClusterState state) {
-    var excess = claims.stream().mapToInt(VolumeClaim::getSerializedSize).sum() - BYTES_PER_NODE;
+    var bytes = claims.stream().mapToInt(VolumeClaim::getSerializedSize).sum();
     var kept = new ArrayList<VolumeClaim>();
     for (var claim : claims) {
-      if (excess > 0 && state.serviceByName(claim.getService()) == null) {
-        excess -= claim.getSerializedSize();
+      if (bytes > ClaimSizes.BYTES_PER_NODE && state.serviceByName(claim.getService()) == null) {
+        bytes -= claim.getSerializedSize();
       } else {
         kept.add(claim);
       }
     }
-    while (excess > 0) {
-      excess -= kept.removeLast().getSerializedSize();
+    while (bytes > ClaimSizes.BYTES_WITH_RESERVE) {
+      bytes -= kept.removeLast().getSerializedSize();
     }
     return kept;
   }

@@ -113,7 +113,7 @@ public final class VolumeLocator {
     return handsOn(service);
   }
 
-  private static boolean handsOn(Service service) {
+  static boolean handsOn(Service service) {
     var spec = service.getSpec();
     return RuntimeKind.of(spec.getTaskTemplate()) == RuntimeKind.CONTAINER
         && !AnonymousVolumes.areDiscarded(spec)

@@ -11,7 +11,6 @@ import dev.skein.manager.plan.schedule.PlacementReasons;
 import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.query.Convergence;
-import dev.skein.manager.volume.plan.VolumeClaimPlanner;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ConvergenceRequest;
@@ -368,13 +367,57 @@ class VolumeLocatorTest {
         .hasSize(1);
   }
 
+  /// Leaves about this many bytes for claims on node `z`, the only one that takes tasks.
+  private void fillClaims(int free) {
+    var claim = VolumeClaim.newBuilder().setService("idle").addSlots(1);
+    claim.setVolume("v".repeat(ClaimSizes.BYTES_PER_NODE - 26 - free));
+    world.create(World.replicated("idle", 0)).drain("a");
+    world.node("z", node -> node.addVolumeClaims(claim)).work();
+  }
+
+  @Test
+  void aNodeWithFullClaimsTakesOnlyItsOwnReplicasAndThoseWithoutData() {
+    fillClaims(0);
+
+    world.create(stateful("next", "other")).scale("load", 4).newArgs("db", "new");
+    assertThat(node(1)).isEqualTo("z");
+    assertThat(world.slot("load", 4).getNodeId()).isEqualTo("z");
+    assertThat(world.slot("next", 1).getStatus().getErr())
+        .contains("volume claim limit reached on 1 node", "remove services");
+    world.scale("db", 0).work().scale("db", 1);
+    assertThat(node(1)).isEqualTo("z");
+
+    world.removeService("idle").work();
+    assertThat(world.slot("next", 1).getNodeId()).isEqualTo("z");
+  }
+
+  @Test
+  void replicasThatHaveNotStartedYetCountTowardsTheClaims() {
+    fillClaims(150);
+
+    world.create(stateful("one", "1".repeat(100))).create(stateful("two", "2".repeat(100))).work();
+    assertThat(List.of(world.slot("one", 1).getNodeId(), world.slot("two", 1).getNodeId()))
+        .containsExactlyInAnyOrder("z", "");
+  }
+
+  @Test
+  void aReplicaOnAFullNodeIsPinnedToAFurtherVolume() {
+    fillClaims(0);
+
+    var template = stateful("db", "other").getTaskTemplate();
+    world.update("db", spec -> spec.setTaskTemplate(template));
+    assertThat(node(1)).isEqualTo("z");
+    world.availability("a", NodeAvailability.NODE_AVAILABILITY_ACTIVE).drain("z");
+    assertThat(node(1)).isEmpty();
+  }
+
   @Test
   void claimsOfRemovedServicesMakeRoom() {
     var old =
         VolumeClaim.newBuilder()
             .setService("gone")
             .addSlots(1)
-            .setVolume("v".repeat(VolumeClaimPlanner.BYTES_PER_NODE - 30));
+            .setVolume("v".repeat(ClaimSizes.BYTES_PER_NODE - 30));
     world
         .node("z", node -> node.addVolumeClaims(old))
         .drain("a")

@@ -11,6 +11,8 @@ import dev.skein.proto.v1.HostFirewall.Tool;
 import dev.skein.proto.v1.HostFirewall.Verdict;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.PortOptions;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ChangeSets;
 import java.util.List;
@@ -108,6 +110,33 @@ class FirewallWarningsTest extends ReviewedStack {
                 .getAddressesList())
         .anyMatch(
             row -> row.getRemark().startsWith("the firewall of late keeps port 5433/tcp closed"));
+  }
+
+  @Test
+  void theFirstRouteNamesTheNodesThatCloseThePortsOfTheProxy() throws Rejection {
+    walled("wall");
+    walled("opted-out", Tool.TOOL_UFW, FirewallBypass.FIREWALL_BYPASS_ALWAYS);
+    var _ = deployDatabase();
+    var route = Route.newBuilder().setHost("shop.example.com").setTargetPort(81);
+    var closed =
+        "the firewall of opted-out, wall keeps port %1$d/tcp closed: to open it, run \"ufw allow"
+            + " %1$d/tcp\" there";
+
+    assertThat(warnings(spec -> spec.addRoutes(route.clone().setTls(RouteTls.ROUTE_TLS_OFF))))
+        .containsExactly(closed.formatted(80));
+    assertThat(warnings(spec -> spec.addRoutes(route)))
+        .containsExactly(closed.formatted(80), closed.formatted(443));
+
+    var _ = carryOut(updating("db", spec -> spec.addRoutes(route)));
+    assertThat(warnings(spec -> spec.addRoutes(route.clone().setHost("www.example.com"))))
+        .as("behind a tunnel, the ports are closed on purpose")
+        .isEmpty();
+    assertThat(
+            OpenAddresses.pages(ReadScope.all(world.state()))
+                .getLast()
+                .getExposure()
+                .getAddressesList())
+        .anyMatch(row -> row.getRemark().endsWith(closed.formatted(443)));
   }
 
   @Test

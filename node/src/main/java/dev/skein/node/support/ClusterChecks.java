@@ -9,6 +9,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.image.query.ImageProblems;
 import dev.skein.manager.network.HostNetworks;
 import dev.skein.manager.network.NetworkCatalog;
+import dev.skein.manager.route.state.ClosedRoutePorts;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.service.query.ServiceExplanation;
 import dev.skein.manager.service.state.ClosedPorts;
@@ -119,6 +120,8 @@ final class ClusterChecks {
             .forEach(why -> details.add("service " + service.getSpec().getName() + ": " + why));
       }
     }
+    var routes = ClusterRoutes.all(state).stream().map(ClusterRoutes.Entry::route).toList();
+    ClosedRoutePorts.explain(state, routes).forEach(why -> details.add("routes: " + why));
     details.sort(null);
     if (details.size() > CLOSED_PORTS_MAX) {
       details.subList(CLOSED_PORTS_MAX, details.size()).clear();

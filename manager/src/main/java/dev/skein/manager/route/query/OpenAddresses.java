@@ -2,6 +2,7 @@ package dev.skein.manager.route.query;
 
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.route.state.Bypasses;
+import dev.skein.manager.route.state.ClosedRoutePorts;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.route.state.RouteReferences;
 import dev.skein.manager.service.state.ClosedPorts;
@@ -52,7 +53,10 @@ public final class OpenAddresses {
     for (var route : RouteReferences.of(service)) {
       if (RouteGuards.names(route).isEmpty()) {
         row.setKind("route").setAddress(Routes.url(ClusterRoutes.config(state), route));
-        found.add(row.setRemark(remark(route)).build());
+        var remarks = new ArrayList<>(ClosedRoutePorts.explain(state, List.of(route)));
+        remarks.addFirst(remark(route));
+        remarks.removeIf(String::isEmpty);
+        found.add(row.setRemark(String.join("; ", remarks)).build());
       }
     }
     for (var port : publicPorts(service)) {

@@ -6,6 +6,7 @@ import dev.skein.model.network.HostFirewalls;
 import dev.skein.model.network.Networks;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.HostFirewallPolicy;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.PortConfig;
 import dev.skein.proto.v1.Service;
@@ -15,6 +16,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /// Names the nodes whose firewalls keep a published port closed, and says how to open it. Pure.
 public final class ClosedPorts {
@@ -44,6 +46,16 @@ public final class ClosedPorts {
     var onHostNetwork =
         Networks.joins(task, Networks.HOST)
             || (task.getNetworksCount() == 0 && !RuntimeKind.of(task).hasImage());
+    return explain(state, policy, port, onHostNetwork, nodes);
+  }
+
+  /// The same for a port that need not belong to a service.
+  public static List<String> explain(
+      ClusterState state,
+      @Nullable HostFirewallPolicy policy,
+      PortConfig port,
+      boolean onHostNetwork,
+      Collection<Node> nodes) {
     var serving = withAddress(nodes, port);
     var names = new TreeMap<String, List<String>>();
     for (var node : serving) {

@@ -228,9 +228,10 @@ public record SwarmJoiner(
     throw requireNonNull(last);
   }
 
-  private static String portAdvice(String remote) {
+  static String portAdvice(String remote) {
     return remote.endsWith(":" + Defaults.RPC_PORT)
-        ? ""
+        ? ". Check that the manager runs, and that its firewall admits this node on %1$d/tcp and %1$d/udp"
+            .formatted(Defaults.RPC_PORT)
         : ". Managers listen on port " + Defaults.RPC_PORT + " by default";
   }
 }

@@ -37,7 +37,9 @@ public final class RepositoryPasswordProblems {
           name,
           "The leader can't %s repository %s: %s."
               .formatted(
-                  keyring.getResealing() ? "reseal the cluster backups in" : "update the keys of",
+                  keyring.getResealing()
+                      ? "re-encrypt the cluster backups in"
+                      : "update the keys of",
                   name,
                   keyring.getError()),
           ("Every manager needs restic and access to the repository. Test that with \"skein volume"
@@ -46,7 +48,7 @@ public final class RepositoryPasswordProblems {
     } else if (keyring.getResealing()) {
       return problem(
           name,
-          "The leader is sealing the cluster backups in repository %s with the new password."
+          "The leader is re-encrypting the cluster backups in repository %s with the new password."
               .formatted(name),
           "Keep the previous password until \"skein alert ls\" no longer lists this problem.");
     } else if (isScheduled && RepositoryPasswords.isExposed(state, repository)) {

@@ -96,8 +96,7 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     UnaryResponse.to(caller, () -> save(request));
   }
 
-  private SavedRepository save(SaveRepositoryRequest request)
-      throws StatusException, InterruptedException {
+  SavedRepository save(SaveRepositoryRequest request) throws StatusException, InterruptedException {
     var state = readAsAdmin();
     var asked = Repository.newBuilder().setSpec(request.getSpec());
     if (request.hasVersion()) {
@@ -106,7 +105,10 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     // Nothing is created at the URL of a repository that would be refused.
     var change = mutations.dryRun(state, saving(request.getRef(), asked)).changes().getFirst();
     var repository = (change.hasCreate() ? change.getCreate() : change.getUpdate()).getRepository();
-    var isShared = !RemoteRepository.isDirectory(repository);
+    var stored = state.objects(Kinds.REPOSITORY).get(repository.getId());
+    var mayBeLocal =
+        RemoteRepository.isDirectory(repository)
+            && (stored == null || !stored.getSpec().getUrl().equals(repository.getSpec().getUrl()));
     if (!request.getUnchecked()) {
       if (RepositoryPasswords.areProtected(state) && !ClusterCopy.is(state.cluster())) {
         var opened = addWorkerKey(state, repository);
@@ -115,27 +117,25 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
       } else {
         asked.setResticId(visits.open(state, repository));
       }
-      var stored = state.objects(Kinds.REPOSITORY).get(repository.getId());
-      if (!isShared
-          && (stored == null || !stored.getSpec().getUrl().equals(repository.getSpec().getUrl()))) {
+      if (mayBeLocal) {
         var opened = repository.toBuilder().setResticId(asked.getResticId());
         if (asked.hasKeyring()) {
           opened.setKeyring(asked.getKeyring());
         }
-        isShared = visits.requireShared(state, opened.build());
+        mayBeLocal = !visits.requireShared(state, opened.build());
       }
     }
     var done = mutations.commit(saving(request.getRef(), asked));
     var saved = SavedRepository.newBuilder().setId(done.admitted().id()).setIndex(done.index());
-    if (!isShared) {
+    if (mayBeLocal) {
       saved.addWarnings(
           "a directory must be a file system that all nodes share, such as NFS. On a node's own"
               + " disk, other nodes can't use it, and the backups are lost with that node");
     }
     if (repository.getKeyring().getResealing()) {
       saved.addWarnings(
-          "the leader now seals this cluster's backups with the new password. Keep the previous"
-              + " password until \"skein alert ls\" no longer lists repository-password");
+          "the leader now re-encrypts this cluster's backups with the new password. Keep the"
+              + " previous password until \"skein alert ls\" no longer lists repository-password");
     }
     return saved.build();
   }
@@ -145,11 +145,15 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     try {
       return keys.addWorkerKey(state, repository, true);
     } catch (IOException e) {
+      var stored = state.objects(Kinds.REPOSITORY).get(repository.getId());
+      var secret = repository.getSpec().getPasswordSecret();
+      var isNew = stored != null && !stored.getSpec().getPasswordSecret().equals(secret);
       throw Rejection.precondition(
-          "repository %s can't be opened: node %s: %s",
+          "repository %s can't be opened: node %s: %s%s",
           repository.getSpec().getName(),
           NodeNames.ofId(state, visits.self()),
-          String.valueOf(e.getMessage()));
+          String.valueOf(e.getMessage()),
+          isNew ? ". To change the password, first add the new one with \"restic key add\"" : "");
     }
   }
 

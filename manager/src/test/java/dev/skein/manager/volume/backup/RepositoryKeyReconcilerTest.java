@@ -6,35 +6,46 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.skein.manager.admission.Admission;
+import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.backup.query.RepositoryPasswordProblems;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.RepositoryPasswords;
+import dev.skein.model.access.Principals;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.CreateServiceRequest;
+import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Repository;
+import dev.skein.proto.v1.SaveRepositoryRequest;
+import dev.skein.proto.v1.SavedRepository;
 import dev.skein.proto.v1.UpdateClusterRequest;
 import dev.skein.proto.v1.UpdateObjectRequest;
+import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
+import dev.skein.state.IdSource;
 import dev.skein.state.InMemoryStore;
 import dev.skein.state.Kinds;
+import io.grpc.Context;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 /// Follows repositories through an upgrade and a change of the password. `SealedStateTest` has the
@@ -129,6 +140,46 @@ class RepositoryKeyReconcilerTest implements RepositoryKeys {
         .stream()
         .map(Problem::getText)
         .toList();
+  }
+
+  /// Runs `repository update --password-secret`.
+  private SavedRepository save(String secret) throws Exception {
+    var ids = new IdSource(new Random(1));
+    var admission = new Admission(List::of, new SecureRandom());
+    var service =
+        new VolumeBackupService(
+            store,
+            new MutationExecutor(store, admission, () -> NOW, Runnable::run),
+            new VolumeQueries((_, _) -> CompletableFuture.completedFuture(false), ids),
+            this,
+            "m1",
+            ids,
+            () -> NOW);
+    var request =
+        SaveRepositoryRequest.newBuilder()
+            .setRef("nas")
+            .setVersion(stored("nas").getVersion())
+            .setSpec(draft("nas", secret).getSpec())
+            .build();
+    var admin = Principal.newBuilder().setRole(UserRole.USER_ROLE_ADMIN).build();
+    return Context.ROOT.withValue(Principals.CURRENT, admin).call(() -> service.save(request));
+  }
+
+  @Test
+  void aNewPasswordIsNoReasonToWarnAboutTheDirectory() throws Exception {
+    upgrade();
+
+    assertThat(save("old").getWarningsList()).isEmpty();
+    assertThat(save("new").getWarningsList()).singleElement().asString().contains("re-encrypts");
+  }
+
+  @Test
+  void aPasswordThatOpensNothingIsRefusedWithTheMissingStep() {
+    upgrade();
+    isReachable = false;
+
+    assertThatThrownBy(() -> save("new")).hasMessageContaining("restic key add");
+    assertThatThrownBy(() -> save("old")).hasMessageEndingWith("no route");
   }
 
   @Test

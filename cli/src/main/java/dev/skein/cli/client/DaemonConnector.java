@@ -105,7 +105,7 @@ final class DaemonConnector {
       }
     }
     throw new UnreachableException(
-        "Cannot connect to a manager at %s. The token was not sent. Check the cluster's --api-port and --api-name, or name a manager in SKEIN_HOST."
+        "Cannot connect to a manager at %s. The token was not sent. Check the managers' firewall and the cluster's --api-port and --api-name, or name a manager in SKEIN_HOST."
             .formatted(failures),
         null);
   }

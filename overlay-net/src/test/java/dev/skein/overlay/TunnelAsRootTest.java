@@ -189,6 +189,8 @@ class TunnelAsRootTest {
       ends.await(
           "the repair", () -> !end.link().isEmpty() && !isClosed(one.own(), two.address(), 8080));
     }
+    var timeout = "mount -t sysfs sysfs /sys && cat /sys/class/net/skw*/gro_flush_timeout";
+    assertThat(one.own().run("unshare", "--mount", "sh", "-c", timeout)).isEqualTo("50000\n");
     var paused = first.tunnel;
     synchronized (paused) {
       one.own().run("sh", "-c", deleteRules("-4"));

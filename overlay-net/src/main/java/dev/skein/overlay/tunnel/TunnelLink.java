@@ -7,6 +7,7 @@ import dev.skein.overlay.wiring.KernelSupport;
 import dev.skein.overlay.wiring.StaticNftTable;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -15,6 +16,8 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// The tunnel's WireGuard link in the host's namespace. The link itself is the only record of its
 /// settings.
@@ -28,6 +31,16 @@ record TunnelLink(Namespace host, String name) {
   /// Never used, but the reverse path filter drops everything on a link without an address.
   private static final String ADDRESS = "169.254.63.2/32";
 
+  /// How long the kernel may hold a TCP segment to merge it with the next one (GRO). WireGuard
+  /// often delivers one packet at a time, and each would pass VXLAN, the firewall and routing
+  /// alone. The last segment of a write, which has the flag PSH, never waits.
+  private static final Duration GRO_TIMEOUT = Duration.ofNanos(50_000);
+
+  /// Writes `$2` to the file `$1`. `/sys` has only the links of the namespace that mounted it.
+  private static final String WRITE_SYSFS =
+      "[ -e \"$1\" ] || mount -t sysfs sysfs /sys && echo \"$2\" >\"$1\"";
+
+  private static final Logger log = LoggerFactory.getLogger(TunnelLink.class);
   private static final String NONE = "(none)";
 
   /// What the link should hold for one key.
@@ -71,6 +84,7 @@ record TunnelLink(Namespace host, String name) {
     // The higher of this setting and the host's counts, and the strict one (1) would drop answers.
     host.sysctl("net.ipv4.conf." + name + ".rp_filter", "2");
     host.sysctl("net.ipv6.conf." + name + ".addr_gen_mode", "1");
+    setGroTimeout();
     var commands = new ArrayList<String>();
     commands.add("link set %s mtu %d up".formatted(name, MTU));
     // The kernel would announce even a replacement that changes nothing.
@@ -96,6 +110,17 @@ record TunnelLink(Namespace host, String name) {
     }
     host.ip(commands);
     return !borrowed.isEmpty();
+  }
+
+  /// The link also works without it, as in a container whose `/sys` is read-only.
+  private void setGroTimeout() {
+    var file = "/sys/class/net/" + name + "/gro_flush_timeout";
+    try {
+      host.run(
+          "unshare", "--mount", "sh", "-c", WRITE_SYSFS, "sh", file, "" + GRO_TIMEOUT.toNanos());
+    } catch (IOException e) {
+      log.debug("cannot write {}", file, e);
+    }
   }
 
   State read() throws IOException {

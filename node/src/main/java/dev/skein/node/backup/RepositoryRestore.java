@@ -100,6 +100,11 @@ public final class RepositoryRestore implements AutoCloseable {
     var settings = current == null ? backup.state() : current;
     describeVolumes(
         backup.state(), settings, chosen.repository(), contents.setState(backup.info()));
+    if (current == null && !source.getDryRun()) {
+      var volumes = files.root().resolve("volumes");
+      contents.addAllWarnings(
+          FormerVolumes.check(volumes, backup.state(), contents.getVolumesList()));
+    }
     progress.accept(BackupProgress.newBuilder().setContents(contents).build());
     return backup;
   }

@@ -31,7 +31,7 @@ public final class VolumeNodeHistory {
   public static List<String> succeed(VolumeStore volumes, String nodeId, Path mark) {
     List<String> former = List.of();
     try {
-      var file = volumes.directory().resolve(FILE);
+      var file = file(volumes.directory());
       if (Files.exists(mark)) {
         volumes.requireForNew(file);
         if (!Files.exists(file)) {
@@ -51,6 +51,16 @@ public final class VolumeNodeHistory {
       LOG.warn("cannot record that the volumes are this node's: {}", e.toString());
     }
     return former;
+  }
+
+  /// Returns the record's file in a directory of volumes.
+  public static Path file(Path directory) {
+    return directory.resolve(FILE);
+  }
+
+  /// Returns the ids of the nodes that have used a directory of volumes, the latest first.
+  public static List<String> nodes(Path directory) {
+    return read(file(directory));
   }
 
   private static List<String> read(Path file) {

@@ -30,7 +30,7 @@ public record LeaderCalls(Supplier<Optional<Channel>> leader) {
       throws IOException {
     for (var attempt = 0; attempt < ATTEMPTS; attempt++) {
       try {
-        var channel = leader.get();
+        var channel = channel();
         if (channel.isPresent()) {
           return question.apply(service.apply(channel.get()).withDeadlineAfter(LIMIT));
         }
@@ -43,5 +43,14 @@ public record LeaderCalls(Supplier<Optional<Channel>> leader) {
       Wait.pause(RETRY, "a leader");
     }
     throw new IOException("this node reaches no leader");
+  }
+
+  /// A backup may still run after the node has left the cluster.
+  private Optional<Channel> channel() throws IOException {
+    try {
+      return leader.get();
+    } catch (IllegalStateException closing) {
+      throw new IOException(closing.getMessage(), closing);
+    }
   }
 }

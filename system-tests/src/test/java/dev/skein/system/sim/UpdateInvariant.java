@@ -6,6 +6,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.service.state.Canary;
 import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
+import dev.skein.manager.service.state.WorkloadGroups;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Service;
@@ -43,7 +44,9 @@ final class UpdateInvariant {
           update = new Update(after.getSpecVersion(), new TreeSet<>(), new TreeSet<>());
           updates.put(after.getServiceId(), update);
         }
-        if (hadAPlace(Slot.of(after), commit.before()) && !followsADrain(after, commit.before())) {
+        if (hadAPlace(Slot.of(after), commit.before())
+            && !followsADrain(after, commit.before())
+            && !repairsAQuorum(Slot.of(after), commit.before())) {
           update.underWay.add(after.getId());
         }
         update.slots.add(Slot.of(after));
@@ -70,6 +73,26 @@ final class UpdateInvariant {
   private static boolean hadAPlace(Slot slot, ClusterState state) {
     return SlotHistory.of(state, slot).filling().stream()
         .anyMatch(task -> SlotHistory.mayStillRun(task, state));
+  }
+
+  /// Whether the slot is a member that is down, in a clustered workload that has no running
+  /// majority. An update replaces all such members at once, so that they can form a quorum.
+  private static boolean repairsAQuorum(Slot slot, ClusterState state) {
+    var service = state.service(slot.serviceId());
+    if (service == null || !WorkloadGroups.isClustered(service)) {
+      return false;
+    }
+    var members =
+        WorkloadGroups.memberIds(state, service.getId()).stream()
+            .flatMap(id -> state.tasksOfService(id).stream())
+            .filter(TaskStates::wantsToRun)
+            .toList();
+    var running =
+        members.stream()
+            .filter(task -> task.getStatus().getState() == TaskState.TASK_STATE_RUNNING)
+            .map(Slot::of)
+            .toList();
+    return !running.contains(slot) && 2 * running.size() <= members.size();
   }
 
   /// Whether a drain has stopped the slot's task, and the update has only replaced the pending

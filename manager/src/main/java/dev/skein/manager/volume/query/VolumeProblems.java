@@ -15,6 +15,7 @@ import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.RepositoryHealth;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.cluster.ClusterCopy;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
@@ -46,6 +47,10 @@ public record VolumeProblems(ClusterState state, Instant now) {
 
   public static List<Problem> of(Observation seen) {
     var finder = new VolumeProblems(seen.state(), seen.now());
+    if (ClusterCopy.is(seen.state().cluster())) {
+      // A copy makes no backups, and would refuse the advice.
+      return finder.stuck().toList();
+    }
     var volumes = new VolumeBackupStates(seen.state(), seen.now()).all();
     return Stream.of(
             byService(volumes.stream().filter(it -> it.health().isBad()), finder::failed),
@@ -218,6 +223,9 @@ public record VolumeProblems(ClusterState state, Instant now) {
   /// Names the volumes without a schedule, first those that have no backup at all, and then those
   /// that wait for their first scheduled backup.
   public List<String> missingBackups(List<VolumeBackupStates.Status> volumes) {
+    if (ClusterCopy.is(state.cluster())) {
+      return List.of("a copy of a cluster makes none");
+    }
     var texts = new ArrayList<String>();
     var unscheduled =
         volumes.stream()

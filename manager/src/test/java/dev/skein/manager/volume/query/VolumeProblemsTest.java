@@ -156,6 +156,20 @@ class VolumeProblemsTest {
   }
 
   @Test
+  void aCopyOfAClusterIsNotAdvisedToMakeTheBackupsThatItRefuses() {
+    addRepository();
+    var copy = world.state().clusterOrEmpty().toBuilder();
+    copy.getRestorationBuilder().setCopy(true);
+    world.change(ChangeSets.update(Kinds.CLUSTER, copy.build()));
+    world.create(hourly("db", "data")).create(stateful("files", "docs")).work();
+    assertThat(missing()).containsExactly("a copy of a cluster makes none");
+
+    world.pass(ofHours(5));
+
+    assertThat(bad()).isEmpty();
+  }
+
+  @Test
   void aBackupIsMissingOnlyForDataThatHasBeenThereForAWhile() {
     world.create(stateful("files", "docs")).create(stateful("idle", "empty")).work();
     world.node(

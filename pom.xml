@@ -40,7 +40,7 @@
     <excludedGroups>programs,root,slow</excludedGroups>
 
     <!-- Runtime libraries. -->
-    <acme4j.version>4.0.0</acme4j.version>
+    <acme4j.version>5.1.0</acme4j.version>
     <angus-mail.version>2.0.5</angus-mail.version>
     <bouncycastle.version>1.87</bouncycastle.version>
     <commons-codec.version>1.23.0</commons-codec.version>
@@ -53,7 +53,7 @@
     <jspecify.version>1.0.1</jspecify.version>
     <lwjgl.version>3.4.3</lwjgl.version>
     <netty.version>4.2.22.Final</netty.version>
-    <nimbus-jose.version>10.11.2</nimbus-jose.version>
+    <nimbus-jose.version>11.0</nimbus-jose.version>
     <nimbus.version>11.39.1</nimbus.version>
     <picocli.version>4.7.7</picocli.version>
     <prometheus.version>1.10.0</prometheus.version>
@@ -73,7 +73,7 @@
     <!-- Later versions restrict who may use them, and print a notice into every test run. -->
     <jqwik.version>1.9.3</jqwik.version>
     <json-schema-validator.version>3.0.9</json-schema-validator.version>
-    <junit.version>5.14.4</junit.version>
+    <junit.version>5.14.5</junit.version>
 
     <!-- Compilers, linters and the formatter. -->
     <ecj.version>3.47.0</ecj.version>

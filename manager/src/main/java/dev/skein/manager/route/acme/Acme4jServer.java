@@ -35,10 +35,10 @@ record Acme4jServer(AcmeClient client) implements AcmeServer {
         // Account.modify() can't remove the last address.
         try (var connection = session.connect()) {
           var claims = new JSONBuilder().array("contact", contacts);
-          connection.sendSignedRequest(login.getAccountLocation(), claims, login);
+          connection.sendSignedRequest(login.getAccount().getLocation(), claims, login);
         }
       }
-      return login.getAccountLocation().toString();
+      return login.getAccount().getLocation().toString();
     });
   }
 

@@ -7,6 +7,7 @@ import dev.skein.host.process.ProcessId;
 import dev.skein.host.process.ProcessStat;
 import dev.skein.host.process.Signal;
 import dev.skein.host.process.Signals;
+import dev.skein.ingress.requestlog.RequestLogFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,6 +38,11 @@ public record ProxyDirectory(Path path, Path journal) {
   /// The only place where a proxy may write.
   Path logs() {
     return path.resolve("log");
+  }
+
+  /// The request log, which may not exist yet.
+  public RequestLogFiles requestLog() {
+    return new RequestLogFiles(logs().resolve(RequestLogFiles.NAME));
   }
 
   /// The proxies that run. Removes the sockets of those that have ended.

@@ -51,6 +51,7 @@ public final class Redaction {
           FileTarget name uid gid
           FloatingHolder address node_id node_name
           FloatingSettings address job
+          GitCommit id
           Image tags media_type build_inputs
           ImageHolder node_id
           Ipam driver
@@ -79,6 +80,7 @@ public final class Redaction {
           Problem id kind name caused_by service
           Rearrangement id emptied_node_ids
           Reboot id node_ids node_id
+          Redeployment user
           RemoteManager node_id addr
           RepositorySpec password_secret keys_secret
           Route host path certificate_secret sticky_cookie allow basic_auth_secret cors
@@ -173,6 +175,7 @@ public final class Redaction {
           DnsConfig nameservers search options
           EngineDescription labels
           ExplainServiceResponse service_id service_name
+          GitCommit subject
           ImageOptions subpath
           IpamConfig auxiliary_addresses
           MountSpec consistency
@@ -180,14 +183,16 @@ public final class Redaction {
           NetworkSpec options
           NodeRefusal node_id node_name filter reason
           NodeSpec labels
+          Redeployment user_message
           RegistryCopy service_id name architecture downloader
           Repository restic_id check_error
           RepositorySpec url trust
-          RevisionSummary user
+          RevisionSummary user user_message
           RootCa certificate
           RoutingConfig node_label
           SeccompOptions mode
           SlotExplanation slot task_id node_id
+          StackRevision user_message
           StackStatus name failed_task_id
           Templating name
           TlsInfo trust_root cert_issuer_subject cert_issuer_public_key

@@ -65,11 +65,17 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
 
   @Override
   public AdmissionResult create(ClusterState state, Config asked, String id) throws Rejection {
-    return AdmissionResult.of(id, creation(state, asked.getSpec(), id, List.of()));
+    return AdmissionResult.of(id, creation(state, asked.getSpec(), Config.newBuilder().setId(id)));
   }
 
-  private Change creation(ClusterState state, ConfigSpec spec, String id, List<Long> replaced)
+  private Change creation(ClusterState state, ConfigSpec spec, Config.Builder version)
       throws Rejection {
+    if (spec.getGenerate() && (!kind.equals(Kinds.SECRET) || spec.getData().isEmpty())) {
+      throw invalid(
+          "%s %s can't be generated: only a stack's deployment generates values, and only for"
+              + " secrets",
+          kind, spec.getName());
+    }
     if (!NAME.matcher(spec.getName()).matches()) {
       throw invalid(
           "invalid %s name '%s': use 1 to 64 of a-z, A-Z, 0-9, '-', '_' and '.', with a letter"
@@ -88,8 +94,7 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
     if (sealsBackups(state, spec)) {
       ClusterBackupRules.checkPassphrase(spec);
     }
-    var config =
-        Config.newBuilder().setId(id).setSpec(spec).addAllReplacedDigests(replaced).build();
+    var config = version.setSpec(spec).build();
     checkRoom(state, 1, config.getSerializedSize());
     return ChangeSets.create(kind, config);
   }
@@ -129,10 +134,12 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
     var isKept =
         update.request().getFromFile()
             && ReplacedSecrets.isReplaced(config, asked.getSpec().getData());
-    var spec =
+    var data =
         asked.getSpec().getData().isEmpty() || isKept
-            ? asked.getSpec().toBuilder().setData(before.getData()).build()
-            : asked.getSpec();
+            ? before.getData()
+            : asked.getSpec().getData();
+    // Only a deployment changes `generate`, and Docker's client doesn't send it back.
+    var spec = asked.getSpec().toBuilder().setData(data).setGenerate(before.getGenerate()).build();
     if (!spec.getName().equals(before.getName())) {
       throw invalid("%s %s can't be renamed: create another one", kind, before.getName());
     }
@@ -160,7 +167,8 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
         kind.equals(Kinds.SECRET) && !update.request().getFromFile()
             ? ReplacedSecrets.digestsAfter(state, config)
             : List.<Long>of();
-    changes.add(creation(state, spec, update.id(), replaced));
+    var version = Config.newBuilder().setId(update.id()).addAllReplacedDigests(replaced);
+    changes.add(creation(state, spec, version.setOutsideData(config.getOutsideData())));
     if (kind.equals(Kinds.SECRET)) {
       RouteSecretRules.checkVersion(state, spec, update.now());
       RepositoryAdmission.checkVersion(state, spec);

@@ -4,6 +4,7 @@ import dev.skein.manager.admission.Admission;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.manager.service.admission.RelativeBindMounts;
+import dev.skein.manager.stack.state.GeneratedSecrets;
 import dev.skein.manager.stack.state.ReplacedSecrets;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.network.Networks;
@@ -27,6 +28,7 @@ import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
+import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -46,6 +48,7 @@ import java.util.stream.Stream;
 /// Builds a definition from a request: the objects that it deploys, and the stack's other objects
 /// that run and stay. New data becomes versions that have no name yet.
 final class DefinitionBuilder {
+  private static final SecureRandom RANDOM = new SecureRandom();
 
   private final ClusterState state;
   private final DeployStackRequest request;
@@ -58,6 +61,7 @@ final class DefinitionBuilder {
   private final List<Change> versions = new ArrayList<>();
   private final List<String> removals = new ArrayList<>();
   private final List<String> warnings = new ArrayList<>();
+  private final List<String> generated = new ArrayList<>();
   private final List<StackDefinition> earlier;
 
   /// @param stack without revisions if it is new
@@ -165,6 +169,11 @@ final class DefinitionBuilder {
     return warnings;
   }
 
+  /// The names of the secrets that get their first value from the leader.
+  List<String> generated() {
+    return generated;
+  }
+
   /// The services that are pruned.
   List<String> removals() {
     return removals;
@@ -220,12 +229,35 @@ final class DefinitionBuilder {
             .collect(Collectors.toSet());
     for (var given : listed.values()) {
       if (request.getOnlyCount() == 0 || used.contains(given.getName())) {
-        var spec = given.toBuilder().putLabels(Stacks.LABEL, name).build();
+        var spec = withValue(kind, given.toBuilder().putLabels(Stacks.LABEL, name).build());
         var version = Config.newBuilder().setId(version(kind, spec)).setSpec(spec).build();
         files.put(spec.getName(), DefinitionMapper.withoutData(version));
       }
     }
     files.values().forEach(add);
+  }
+
+  /// Gives a generated secret the value that it has had, or else a new one.
+  private ConfigSpec withValue(Kind<Config> kind, ConfigSpec spec) {
+    if (!spec.getGenerate() || !kind.equals(Kinds.SECRET)) {
+      return spec;
+    }
+    problems.check(kind + " " + spec.getName(), () -> Admission.requireKnown(state, spec));
+    if (!spec.getData().isEmpty()) {
+      return spec;
+    }
+    var existing = GeneratedSecrets.findVersion(state, name, spec.getName());
+    if (existing == null) {
+      generated.add(spec.getName());
+      // An earlier attempt of this request may have stored the value.
+      existing = state.objects(kind).get(ids.apply(kind + " " + spec.getName()));
+    }
+    return existing == null
+        ? spec.toBuilder().setData(GeneratedSecrets.newValue(RANDOM)).build()
+        : withoutSettings(existing.getSpec()).toBuilder()
+            .putAllLabels(spec.getLabelsMap())
+            .setGenerate(true)
+            .build();
   }
 
   /// Returns the id of a version with this data: the current version, a version that a revision
@@ -234,6 +266,7 @@ final class DefinitionBuilder {
     var id = ids.apply(kind + " " + spec.getName());
     var present = state.byName(kind, spec.getName());
     if (present != null
+        && !spec.getGenerate()
         && Stacks.owner(kind, present).equals(name)
         && ReplacedSecrets.isReplaced(present, spec.getData())) {
       warnings.add(ReplacedSecrets.note(present));
@@ -247,7 +280,7 @@ final class DefinitionBuilder {
         Stream.concat(Stream.of(present == null ? "" : present.getId(), id), kept)
             .map(state.objects(kind)::get)
             .filter(Objects::nonNull)
-            .filter(each -> withoutLabels(each.getSpec()).equals(withoutLabels(spec)))
+            .filter(each -> withoutSettings(each.getSpec()).equals(withoutSettings(spec)))
             .findFirst();
     var subject = kind + " " + spec.getName();
     if (known.isPresent()) {
@@ -268,8 +301,9 @@ final class DefinitionBuilder {
     return id;
   }
 
-  private static ConfigSpec withoutLabels(ConfigSpec spec) {
-    return spec.toBuilder().clearLabels().build();
+  /// Clears the fields that can change without a new version.
+  private static ConfigSpec withoutSettings(ConfigSpec spec) {
+    return spec.toBuilder().clearLabels().clearGenerate().build();
   }
 
   private StackService defined(StackService given) {

@@ -131,7 +131,7 @@ final class ResourceSteps {
     return version;
   }
 
-  /// Lets a version take over its name, with the definition's labels.
+  /// Lets a version take over its name, with the definition's labels and `generate`.
   static void promote(TrialState trial, String stack, Kind<Config> kind, Config file)
       throws Rejection {
     var version = version(trial.state(), kind, file);
@@ -142,6 +142,10 @@ final class ResourceSteps {
     }
     var promoted = version.toBuilder().setSuperseded(false);
     promoted.getSpecBuilder().clearLabels().putAllLabels(file.getSpec().getLabelsMap());
+    promoted.getSpecBuilder().setGenerate(file.getSpec().getGenerate());
+    if (present != null && present.getOutsideData()) {
+      promoted.setOutsideData(true);
+    }
     if (!promoted.build().equals(version)) {
       trial.update(kind, promoted.build());
     }

@@ -26,7 +26,7 @@ final class AllowedFields {
           AppArmorOptions mode=|default
           Autoscale min max target_cpu target_connections target_rps scale_down_delay scale_up_delay
           ConfigReference file config_id config_name
-          ConfigSpec name labels data templating
+          ConfigSpec name labels data templating generate
           ContainerSpec image labels command args hostname env dir user groups secrets configs
           ContainerSpec stop_signal stop_grace_period init tty open_stdin read_only mounts hosts
           ContainerSpec dns_config privileges capability_drop ulimits oom_score_adj=[0-9]+ shm_size

@@ -93,8 +93,13 @@ class RolesTest {
       repository.list     | 200 200     200     200
       repository.inspect  | 404 404     404     404 | any
       volume-checkpoint.list | 200 403  403     200
-      volume-job.list     | 200 403     403     200
-      volume-job.inspect  | 404 403     403     404 | any
+      volume-job.list     | 200 403     200     200
+      volume-job.inspect  | 404 403     404     404 | any
+      volume-job.cancel   | 403 403     404     404 | any
+      volume.snapshots    | 403 403     400     400
+      volume.backup       | 403 403     404/403 404 | $S_data | {}
+      volume.restore      | 403 403     400     400 | | {}
+      volume.rename       | 403 403     400/403 400 | $S_data | {"NewName": "$S_data"}
       stack.list          | 200 200     200     200
       stack.status        | 200 200/404 200/404 200 | $S
       stack.history       | 200 200/404 200/404 200 | $S
@@ -189,10 +194,10 @@ class RolesTest {
       swarm.unlock swarm.unlockkey swarm.update swarm.upgrade swarm.upgrade.package system.daemon
       system.df system.doctor token.create token.list token.remove user.create user.inspect
       user.list user.remove user.update view.drain view.last-known volume.create volume.inspect volume.list volume.users
-      volume.prune volume.remove volume.move volume.discard volume.recover volume-job.cancel volume.backup
+      volume.prune volume.remove volume.move volume.discard volume.recover
       volume.inspect-cluster volume.remove-cluster
       volume.checkpoint volume.revert volume.failover volume.forget repository.check
-      volume.restore volume.snapshots repository.create repository.update repository.remove
+      repository.create repository.update repository.remove
       channel.list channel.create channel.remove alert.test alert.mutes alert.mute alert.unmute
       task.migrate swarm.backup.repository swarm.recover token.confirm
       """;

@@ -1,15 +1,18 @@
 package dev.skein.manager.review;
 
 import dev.skein.manager.plan.schedule.NodeRequirements;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.AbandonedVolumes;
 import dev.skein.manager.volume.state.DeletedVolumes;
 import dev.skein.manager.volume.state.Shares;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.manager.volume.state.VolumeLocator.Home;
+import dev.skein.manager.volume.state.VolumeRenames;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Mode;
 import dev.skein.model.volume.DataMount;
+import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.NodePaths;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
@@ -19,6 +22,8 @@ import dev.skein.proto.v1.VolumeClaim;
 import dev.skein.state.ClusterState;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Finds the named volumes, host paths and shares with data that an update takes from their
@@ -37,18 +42,57 @@ final class DroppedMounts {
           || kept.stream().anyMatch(other -> NodePaths.overlap(other.files(), mount.files()))) {
         continue;
       }
-      var place = findData(state, was, mount);
+      var renamed = VolumeRenames.newName(state, was, mount.source());
+      if (renamed != null && VolumeLocator.mounts(is, renamed)) {
+        continue;
+      }
+      var place = renamed != null ? "volume " + renamed : findData(state, was, mount);
       if (place != null) {
         losses.add(
             Losses.of(
                 LossType.LOSS_TYPE_DATA,
                 mount.spec().getTarget(),
-                "%s no longer mounts the %s, where its data stays",
+                "%s no longer mounts the %s, where its data stays%s",
                 is.getSpec().getName(),
-                place));
+                place,
+                renamed != null ? "" : renameAdvice(state, was, is, mount)));
       }
     }
     return losses;
+  }
+
+  /// Tells how to keep the data if a new volume takes the place of the mount.
+  private static String renameAdvice(ClusterState state, Service was, Service is, DataMount old) {
+    var next =
+        DataMount.of(is.getSpec().getTaskTemplate()).stream()
+            .filter(mount -> mount.spec().getTarget().equals(old.spec().getTarget()))
+            .filter(mount -> isPlainVolume(old) && isPlainVolume(mount))
+            .map(DataMount::source)
+            .filter(name ->
+                state.nodes().values().stream().noneMatch(it -> DeletedVolumes.isListed(it, name)))
+            .findFirst();
+    var users =
+        Stream.concat(Stream.of(was), state.services().values().stream())
+            .filter(service -> Stacks.owner(service.getSpec()).equals(Stacks.owner(was.getSpec())))
+            .filter(service -> VolumeLocator.mounts(service, old.source()))
+            .map(service -> service.getSpec().getName())
+            .distinct()
+            .sorted();
+    return next.map(name ->
+            ". To keep the data, run \"skein service stop %1$s && skein volume rename %2$s %3$s\", and %4$s"
+                .formatted(
+                    users.collect(Collectors.joining(" ")),
+                    old.source(),
+                    name,
+                    Stacks.isInProject(state, was)
+                        ? "deploy again"
+                        : "then repeat this change and start the service"))
+        .orElse("");
+  }
+
+  private static boolean isPlainVolume(DataMount mount) {
+    return Mounts.isName(mount.source())
+        && mount.spec().getVolumeOptions().getDriverConfig().getOptionsCount() == 0;
   }
 
   /// Describes a place where the mount may have data, or returns null if there is none.
@@ -64,6 +108,7 @@ final class DroppedMounts {
     for (var home : homes) {
       for (var slot : home.claim().getSlotsList()) {
         if (!AbandonedVolumes.isReleased(service, slot, home.node())
+            && VolumeRenames.newName(state, service, home.volume(state, slot)) == null
             && !isEmpty(home.node(), home.volume(state, slot))) {
           return home.describe(state, slot);
         }

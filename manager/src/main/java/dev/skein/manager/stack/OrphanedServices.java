@@ -164,19 +164,24 @@ final class OrphanedServices {
                 claim.getVolume().replaceFirst("^" + Pattern.quote(project), stack));
           })
           .findFirst()
-          .ifPresent(claim -> warnings.add(dataNotShared(state, spec, claim)));
+          .ifPresent(claim -> warnings.add(dataNotShared(state, stack, spec, claim)));
     }
     return warnings;
   }
 
-  /// Advises sharing the volume only once its service is gone, because it would get two writers.
-  private static String dataNotShared(ClusterState state, ServiceSpec spec, VolumeClaim claim) {
-    var isInUse = state.serviceByName(claim.getService()) != null;
-    return "service %s: it does not get the data that %s has in the volume %s. That is correct for a separate environment. If you have renamed the project instead, deploy it under its previous name%s"
+  /// The deployment goes on, so the advice first removes the new stack with its empty volumes.
+  private static String dataNotShared(
+      ClusterState state, String stack, ServiceSpec spec, VolumeClaim claim) {
+    var keyLength = spec.getName().length() - stack.length();
+    var project = claim.getService().substring(0, claim.getService().length() - keyLength);
+    var steps = new ArrayList<>(List.of("skein stack rm --volumes " + stack));
+    if (state.serviceByName(claim.getService()) != null) {
+      steps.add("skein stack rm " + project);
+    }
+    var renamed = claim.getVolume().replaceFirst("^" + Pattern.quote(project), stack);
+    steps.add("skein volume rename %s %s".formatted(claim.getVolume(), renamed));
+    return "service %s: it does not get the data that %s has in the volume %s. That is correct for a separate environment. If you have renamed the project instead, and the new volumes hold nothing that you need, run \"%s\", rename its other volumes too, and deploy again"
         .formatted(
-            spec.getName(),
-            claim.getService(),
-            claim.getVolume(),
-            isInUse ? "" : ", or give the volume that name with \"name:\"");
+            spec.getName(), claim.getService(), claim.getVolume(), String.join(" && ", steps));
   }
 }

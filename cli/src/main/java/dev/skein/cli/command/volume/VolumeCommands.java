@@ -43,6 +43,7 @@ public final class VolumeCommands {
         new Entry("prune", "Remove unused volumes", VolumeCommands::prune),
         new Entry(
             "move", "Move a volume and its replicas to another node", VolumeMoveCommands::move),
+        new Entry("rename", "Rename a volume", VolumeRenameCommand::command),
         new Entry("failover", "Fail over a replica to its standby", VolumeFailoverCommand::command),
         new Entry("abandon", "Let a replica start without its data", VolumeAbandonCommand::command),
         new Entry(

@@ -22,6 +22,8 @@ import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.NodeVolumeRef;
 import dev.skein.proto.v1.RecoverVolumeRequest;
+import dev.skein.proto.v1.RenameVolumeRequest;
+import dev.skein.proto.v1.RenamedVolume;
 import dev.skein.proto.v1.RevertVolumeRequest;
 import dev.skein.proto.v1.Volume;
 import dev.skein.proto.v1.VolumeJobList;
@@ -47,6 +49,9 @@ public record ClusterVolumeEndpoints(ControlClient control) {
                 "volume.remove-cluster",
                 ADMIN)
             .answersEmpty(204, this::remove),
+        operation("POST /skein/v1/volumes/{name}/rename", "volume.rename", DEPLOY)
+            .takes(RenameVolumeRequest.class)
+            .answers(RenamedVolume.class, this::rename),
         operation("POST /skein/v1/volumes/{name}/move", "volume.move", ADMIN)
             .takes(MoveVolumeRequest.class)
             .answers(VolumeJobList.class, this::move),
@@ -69,7 +74,7 @@ public record ClusterVolumeEndpoints(ControlClient control) {
                 VolumeJobList.class, _ -> leader().listJobs(VolumeJobQuery.getDefaultInstance())),
         operation("GET /skein/v1/volume-jobs/{id}", "volume-job.inspect", VIEW)
             .answers(VolumeJobList.class, request -> leader().listJobs(job(request))),
-        operation("POST /skein/v1/volume-jobs/{id}/cancel", "volume-job.cancel", ADMIN)
+        operation("POST /skein/v1/volume-jobs/{id}/cancel", "volume-job.cancel", DEPLOY)
             .answers(VolumeJobList.class, request -> leader().cancelJob(job(request))),
         operation("POST /skein/v1/stacks/{name}/binds", "stack.binds", DEPLOY)
             .takes(BindQuery.class)
@@ -112,6 +117,11 @@ public record ClusterVolumeEndpoints(ControlClient control) {
 
   private VolumeJobList revert(ApiRequest<RevertVolumeRequest> request) throws StatusException {
     return leader().revert(request.body().toBuilder().setName(request.parameter("name")).build());
+  }
+
+  private RenamedVolume rename(ApiRequest<RenameVolumeRequest> request) throws StatusException {
+    var asked = request.body().toBuilder().setName(request.parameter("name")).build();
+    return patientLeader().rename(asked);
   }
 
   private VolumeJobList move(ApiRequest<MoveVolumeRequest> request) throws StatusException {

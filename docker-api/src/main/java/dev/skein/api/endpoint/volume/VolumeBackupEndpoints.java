@@ -1,6 +1,7 @@
 package dev.skein.api.endpoint.volume;
 
 import static dev.skein.api.operation.AccessLevel.ADMIN;
+import static dev.skein.api.operation.AccessLevel.DEPLOY;
 import static dev.skein.api.operation.AccessLevel.VIEW;
 import static dev.skein.api.operation.Operation.operation;
 
@@ -55,17 +56,17 @@ public record VolumeBackupEndpoints(ControlClient control) {
             .answers(SavedRepository.class, request -> save(request, request.parameter("id"))),
         operation("DELETE /skein/v1/repositories/{id}", "repository.remove", ADMIN)
             .answersEmpty(204, repositories::remove),
-        operation("POST /skein/v1/volumes/{name}/backup", "volume.backup", ADMIN)
+        operation("POST /skein/v1/volumes/{name}/backup", "volume.backup", DEPLOY)
             .takes(BackupVolumeRequest.class)
             .answers(VolumeJobList.class, this::backup),
-        operation("GET /skein/v1/volume-snapshots?name&repository", "volume.snapshots", ADMIN)
+        operation("GET /skein/v1/volume-snapshots?name&repository", "volume.snapshots", DEPLOY)
             .answers(SnapshotList.class, this::snapshots),
         operation("POST /skein/v1/repositories/{id}/check", "repository.check", ADMIN)
             .answers(Repository.class, this::check),
         operation("POST /skein/v1/volume-snapshots/forget", "volume.forget", ADMIN)
             .takes(ForgetSnapshotRequest.class)
             .answers(VolumeSnapshot.class, request -> leader().forgetSnapshot(request.body())),
-        operation("POST /skein/v1/volumes/restore", "volume.restore", ADMIN)
+        operation("POST /skein/v1/volumes/restore", "volume.restore", DEPLOY)
             .takes(RestoreVolumeRequest.class)
             .answers(VolumeJobList.class, request -> leader().restore(request.body())));
   }

@@ -119,7 +119,8 @@ public final class Redaction {
           VolumeJob volumes source_node_id target_node_id origin backup_service task_id
           VolumeOptions seed_image
           ProjectBind path service
-          VolumeSnapshot id volume node replicas swarm repository
+          VolumeSnapshot id volume node replicas swarm repository stack deployer_ids
+          VolumeRename from to service_ids
           """
               + idsAndNames());
 

@@ -92,7 +92,7 @@ final class AllowedFields {
           VmSpec cpus memory_bytes firmware disk_bus network_card machine_type cpu_model ssh_keys
           VmSpec user_data image_labels tpm secure_boot boot_cdrom card_names
           VolumeBackupConfig repository schedule timezone consistency command pause_limit
-          VolumeBackupConfig keep_last keep_daily keep_weekly keep_monthly include exclude
+          VolumeBackupConfig keep_last keep_daily keep_weekly keep_monthly include exclude inherited
           VolumeOptions no_copy labels driver_config subpath seed_image disk_bytes project_bind
           ProjectBind path service
           """);

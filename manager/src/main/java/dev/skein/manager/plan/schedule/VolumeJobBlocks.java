@@ -1,6 +1,7 @@
 package dev.skein.manager.plan.schedule;
 
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeRenames;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobPhase;
@@ -14,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /// Keeps tasks away from the volumes of jobs. No task with a volume of the same name is placed on a
 /// job's target. Once the job has stopped its tasks, no such task is placed on its source either,
 /// and the job's own replicas get no node at all. A restore's replicas that have no home node wait
-/// from its beginning. Made for one state.
+/// from its beginning. Tasks also wait for [VolumeRenames]. Made for one state.
 final class VolumeJobBlocks {
   private final ClusterState state;
   private final List<VolumeJob> jobs;
@@ -28,7 +29,8 @@ final class VolumeJobBlocks {
   }
 
   boolean mayBlock(NodeRequirements requirements) {
-    return !jobs.isEmpty() && !requirements.volumes().isEmpty();
+    return !(jobs.isEmpty() && VolumeRenames.all(state).isEmpty())
+        && !requirements.volumes().isEmpty();
   }
 
   /// Returns why the task must wait, or null if no job blocks it.
@@ -41,7 +43,7 @@ final class VolumeJobBlocks {
         return waitingFor(job);
       }
     }
-    return null;
+    return VolumeRenames.obstacle(state, task, nodeId);
   }
 
   /// Returns the choice without the nodes that a job blocks for one of the tasks.

@@ -4,6 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.common.time.Times;
+import dev.skein.manager.access.write.VolumeRights;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.review.ChangeReview;
@@ -61,6 +62,7 @@ final class RestorePlan {
   final List<String> problems = new ArrayList<>();
 
   private final ClusterState state;
+  private final VolumeRights rights;
   private final RestoreVolumeRequest request;
   private final SnapshotSelector snapshots;
   private final Inventories inventories;
@@ -72,7 +74,7 @@ final class RestorePlan {
   /// @param found the newest first
   /// @param acceptsDataLoss whether a replica may start without a volume that its backup lacks
   RestorePlan(
-      ClusterState state,
+      VolumeRights rights,
       RestoreVolumeRequest request,
       List<VolumeSnapshot> found,
       Inventories inventories,
@@ -80,7 +82,8 @@ final class RestorePlan {
       Supplier<String> ids,
       Instant now)
       throws Rejection {
-    this.state = state;
+    this.state = rights.state();
+    this.rights = rights;
     this.request = request;
     this.snapshots = new SnapshotSelector(state, found);
     this.inventories = inventories;
@@ -154,6 +157,9 @@ final class RestorePlan {
 
   private void restoreLost(@Nullable Node to) throws Rejection {
     for (var group : lostGroups(state, request)) {
+      if (!rights.mayRestore(group)) {
+        continue;
+      }
       try {
         warnings.addAll(standby(group));
         var chosen = snapshots.ofGroup(group, null);
@@ -165,7 +171,8 @@ final class RestorePlan {
                 .formatted(replicas(group), name(group.nodeId()), refused.getMessage()));
       }
     }
-    for (var node : lostNodes(state, request)) {
+    // Only an admin can restore a path.
+    for (var node : rights.isLimited() ? List.<Node>of() : lostNodes(state, request)) {
       node.getVolumeClaimsList().forEach(claim -> notePath(node, claim));
     }
   }
@@ -233,6 +240,7 @@ final class RestorePlan {
     }
     var home = chooseHome(homes, name, given);
     var names = List.of(name);
+    rights.requireUsers(home.nodeId(), names);
     var source = state.node(home.nodeId());
     if (source == null || NodeStates.isDown(source)) {
       if (source != null && !request.getOverwrite()) {
@@ -361,6 +369,7 @@ final class RestorePlan {
   /// Restores a volume on a node, in the place of the one that it may have.
   private void restoreOn(Node node, VolumeSnapshot snapshot, String name, List<VolumeClaim> claims)
       throws Rejection {
+    rights.requireUsers(node.getId(), List.of(name));
     var group = VolumeGroup.of(state, node.getId(), name);
     if (!claims.isEmpty() && !group.claims().isEmpty() && !shares(group.claims(), snapshot)) {
       throw precondition(
@@ -463,7 +472,9 @@ final class RestorePlan {
     if (!VolumeJobs.isLost(state, group.nodeId())) {
       draft.setKeepOld(Times.proto(VolumeJobs.KEEP_REPLACED));
     }
-    jobs.add(rules.begin(draft, group));
+    var job = rules.begin(draft, group);
+    rights.requireJob(job);
+    jobs.add(job);
     if (other != null && other.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP) {
       abandoned.add(VolumeJobs.failed(other, "node " + name(group.nodeId()) + " was lost", now));
     }

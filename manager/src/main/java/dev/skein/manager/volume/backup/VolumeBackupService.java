@@ -1,5 +1,7 @@
 package dev.skein.manager.volume.backup;
 
+import dev.skein.manager.access.owner.SnapshotOwners;
+import dev.skein.manager.access.write.VolumeRights;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
@@ -17,6 +19,7 @@ import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.RepositoryPasswords;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.model.access.Principals;
 import dev.skein.model.cluster.ClusterCopy;
 import dev.skein.model.review.Consent;
 import dev.skein.proto.v1.BackupConsistency;
@@ -26,6 +29,7 @@ import dev.skein.proto.v1.CreateObjectRequest;
 import dev.skein.proto.v1.ForgetSnapshotRequest;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Node;
+import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.RestoreVolumeRequest;
 import dev.skein.proto.v1.SaveRepositoryRequest;
@@ -45,6 +49,7 @@ import dev.skein.state.ClusterState;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.IdSource;
 import dev.skein.state.Kinds;
+import io.grpc.Status;
 import io.grpc.StatusException;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -174,10 +179,42 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     UnaryResponse.to(
         caller,
         () -> {
-          var found = visits.list(readAsAdmin(), query.getRepository(), names);
+          var rights = readAsDeployer();
+          var found = listReadable(rights, query.getRepository(), names);
+          if (rights.isLimited()) {
+            return found;
+          }
           var orphaned = OrphanedBackups.byVolume(store.state(), found.getSnapshotsList());
           return found.toBuilder().addAllOrphaned(orphaned).build();
         });
+  }
+
+  /// Lists the snapshots that the user may read. A deployer doesn't get restic's errors, which may
+  /// quote the repository's address and account.
+  private SnapshotList listReadable(VolumeRights rights, String repository, List<String> volumes)
+      throws Rejection, InterruptedException {
+    var state = rights.state();
+    if (!rights.isLimited()) {
+      return visits.list(state, repository, volumes);
+    }
+    var unreadable =
+        "a repository can't be opened: an admin sees why with \"skein volume snapshots\"";
+    SnapshotList found;
+    try {
+      found = visits.list(state, repository, volumes);
+    } catch (Rejection failed) {
+      throw failed.code() == Status.Code.FAILED_PRECONDITION
+          ? Rejection.precondition("%s", unreadable)
+          : failed;
+    }
+    var shown = SnapshotList.newBuilder();
+    if (found.getWarningsCount() > 0) {
+      shown.addWarnings(unreadable);
+    }
+    found.getSnapshotsList().stream()
+        .filter(snapshot -> SnapshotOwners.mayRead(state, rights.user(), snapshot))
+        .forEach(shown::addSnapshots);
+    return shown.build();
   }
 
   @Override
@@ -257,9 +294,12 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     UnaryResponse.to(
         caller,
         () -> {
-          var state = readAsAdmin();
+          var rights = readAsDeployer();
+          var state = rights.state();
+          rights.requireVolume(request.getName());
           var node = holder(state, request);
-          var backup = new Backup(request, node.getId(), ids.next(), clock.instant());
+          var backup =
+              new Backup(request, rights.user(), node.getId(), ids.next(), clock.instant());
           return VolumeJobViews.begun(state, mutations.commit(backup).admitted()).build();
         });
   }
@@ -285,10 +325,12 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
   }
 
   /// What the request leaves unset comes from the service that backs the volume up.
-  record Backup(BackupVolumeRequest request, String nodeId, String id, Instant now)
-      implements Mutation.WithRules {
+  record Backup(BackupVolumeRequest request, Principal user, String nodeId, String id, Instant now)
+      implements Mutation.ForDeployers {
     @Override
     public AdmissionResult decide(ClusterState state) throws Rejection {
+      var rights = new VolumeRights(user, state);
+      rights.requireUsers(nodeId, List.of(request.getName()));
       var group = group(state, nodeId, request.getName());
       var spec =
           Objects.requireNonNullElse(
@@ -314,8 +356,9 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
               .setId(id)
               .setBackupService(spec.getName());
       var job = new VolumeJobRules(state, now).begin(draft, group);
-      for (var user : VolumeBackupStates.users(state, group)) {
-        OmittedMounts.checkManualBackup(state, user.getSpec());
+      rights.requireJob(job);
+      for (var service : VolumeBackupStates.users(state, group)) {
+        OmittedMounts.checkManualBackup(state, service.getSpec());
       }
       return creating(List.of(job), List.of(), List.of());
     }
@@ -328,18 +371,23 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
 
   private VolumeJobList restore(RestoreVolumeRequest request)
       throws StatusException, InterruptedException {
-    var before = readAsAdmin();
-    var names = RestorePlan.check(before, request);
+    var rights = readAsDeployer();
+    var names = RestorePlan.check(rights.state(), request);
+    for (var name : List.of(request.getName(), request.getAs())) {
+      if (!name.isEmpty()) {
+        rights.requireVolume(name);
+      }
+    }
     if (names.isEmpty()) {
       return VolumeJobList.getDefaultInstance();
     }
-    var found = visits.list(before, request.getRepository(), names);
+    var found = listReadable(rights, request.getRepository(), names);
     if (found.getWarningsCount() > 0) {
       throw Rejection.precondition(
           "%s. It may have the latest snapshot: fix it, or choose another with --repository",
           found.getWarnings(0));
     }
-    var state = readAsAdmin();
+    var state = readAsDeployer().state();
     var inventories = questions.inventories(state.nodes().values(), List.of(), INVENTORY_PATIENCE);
     var restore = new Restore(request, found.getSnapshotsList(), inventories);
     var admitted = restore.decide(state);
@@ -350,7 +398,8 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
   }
 
   /// Is planned anew if the state has changed.
-  private final class Restore implements Mutation.WithRules {
+  private final class Restore implements Mutation.ForDeployers {
+    private final Principal user = Principals.CURRENT.get();
     private final RestoreVolumeRequest request;
     private final List<VolumeSnapshot> snapshots;
     private final VolumeQueries.Inventories inventories;
@@ -370,9 +419,10 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
 
     @Override
     public AdmissionResult decide(ClusterState state) throws Rejection {
+      var rights = new VolumeRights(user, state);
       var plan =
           new RestorePlan(
-              state, request, snapshots, inventories, acceptsDataLoss, ids::next, clock.instant());
+              rights, request, snapshots, inventories, acceptsDataLoss, ids::next, clock.instant());
       problems = plan.problems;
       return creating(plan.jobs, plan.abandoned, plan.warnings).withLosses(plan.losses);
     }
@@ -384,6 +434,11 @@ public final class VolumeBackupService extends VolumeBackupsGrpc.VolumeBackupsIm
     ended.stream().distinct().forEach(job -> changes.add(ChangeSets.update(Kinds.VOLUME_JOB, job)));
     jobs.forEach(job -> changes.add(ChangeSets.create(Kinds.VOLUME_JOB, job)));
     return new AdmissionResult(jobs.isEmpty() ? "" : jobs.getFirst().getId(), changes, warnings);
+  }
+
+  private VolumeRights readAsDeployer() throws StatusException, InterruptedException {
+    Rejection.requireRole(UserRole.USER_ROLE_DEPLOYER);
+    return new VolumeRights(Principals.CURRENT.get(), UnaryResponse.await(store.read()));
   }
 
   private ClusterState readAsAdmin() throws StatusException, InterruptedException {

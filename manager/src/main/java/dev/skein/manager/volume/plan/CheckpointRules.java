@@ -9,6 +9,7 @@ import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeRenames;
 import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.VolumeCheckpoint;
@@ -76,6 +77,18 @@ public final class CheckpointRules {
   /// @param checkpoint needs its id, name, volumes, claims and node id. The job that has taken it
   ///   has all of them
   public VolumeJob revert(String id, VolumeCheckpoint checkpoint) throws Rejection {
+    for (var claim : checkpoint.getClaimsList()) {
+      var service = state.serviceByName(claim.getService());
+      for (var volume : checkpoint.getVolumesList()) {
+        var renamed = service == null ? null : VolumeRenames.newName(state, service, volume);
+        if (renamed != null) {
+          throw precondition(
+              "volume %1$s was renamed after the checkpoint: first run \"skein volume rename %2$s"
+                  + " %1$s\", or make a new volume with \"skein volume recover\"",
+              volume, renamed);
+        }
+      }
+    }
     var group = present(checkpoint);
     var other = VolumeJobs.of(state, group.nodeId(), group.volumes());
     if (other != null && !VolumeJobs.isFinished(other)) {

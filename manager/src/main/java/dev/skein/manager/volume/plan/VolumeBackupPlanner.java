@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.plan;
 
+import dev.skein.manager.access.owner.SnapshotOwners;
 import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.manager.plan.DirtyKey;
 import dev.skein.manager.plan.DirtyKeys;
@@ -194,6 +195,7 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
           .setSwarm(BackupRepositories.swarm(state))
           .setConsistency(consistency);
     }
+    SnapshotOwners.record(state, job);
     return job;
   }
 }

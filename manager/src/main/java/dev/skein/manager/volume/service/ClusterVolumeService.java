@@ -3,6 +3,8 @@ package dev.skein.manager.volume.service;
 import com.google.protobuf.Empty;
 import dev.skein.common.text.UserText;
 import dev.skein.manager.access.read.ReadScope;
+import dev.skein.manager.access.write.DeployerRights;
+import dev.skein.manager.access.write.VolumeRights;
 import dev.skein.manager.admission.MutationExecutor;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.Mutation;
@@ -18,8 +20,10 @@ import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.plan.VolumeJobRules;
 import dev.skein.manager.volume.query.StandbyHealth;
 import dev.skein.manager.volume.session.VolumeQueries;
+import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.access.Principals;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.BindQuery;
 import dev.skein.proto.v1.BindReport;
@@ -35,7 +39,10 @@ import dev.skein.proto.v1.MigrateTaskRequest;
 import dev.skein.proto.v1.MoveVolumeRequest;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeVolumeRef;
+import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RecoverVolumeRequest;
+import dev.skein.proto.v1.RenameVolumeRequest;
+import dev.skein.proto.v1.RenamedVolume;
 import dev.skein.proto.v1.RevertVolumeRequest;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.Volume;
@@ -137,6 +144,12 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
           new NodeVolumeRequests(read(), questions).remove(ref, PATIENCE);
           return Empty.getDefaultInstance();
         });
+  }
+
+  @Override
+  public void rename(RenameVolumeRequest request, StreamObserver<RenamedVolume> caller) {
+    UnaryResponse.to(
+        caller, () -> new VolumeRenamer(store, mutations, questions, clock).rename(request));
   }
 
   @Override
@@ -319,12 +332,16 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
   }
 
   private VolumeJobList jobs(String ref) throws StatusException, InterruptedException {
-    var scope = sight();
+    var user = Principals.CURRENT.get();
+    var scope = DeployerRights.limits(user) ? ReadScope.current(read()) : sight();
     var state = scope.state();
+    var rights = new VolumeRights(user, state);
     var jobs =
         ref.isEmpty()
-            ? state.objects(Kinds.VOLUME_JOB).values()
-            : List.of(ObjectLookup.object(state, Kinds.VOLUME_JOB, ref));
+            ? state.objects(Kinds.VOLUME_JOB).values().stream()
+                .filter(job -> !rights.isLimited() || rights.sees(job))
+                .toList()
+            : List.of(findJob(rights, ref));
     var progresses = progress.get();
     var list = VolumeJobList.newBuilder();
     for (var job : jobs.stream().sorted(VolumeJobs.BY_AGE.reversed()).toList()) {
@@ -334,7 +351,10 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
         if (told != null && !status.hasProgress()) {
           status.setProgress(told);
         }
-        list.addJobs(scope.isAdmin() ? status : withoutValues(status));
+        if (rights.isLimited()) {
+          hideRepository(state, status);
+        }
+        list.addJobs(scope.seesValues() ? status : withoutValues(status));
       }
     }
     if (list.getJobsCount() < jobs.size()) {
@@ -343,6 +363,30 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
               + " not listed");
     }
     return list.build();
+  }
+
+  private static VolumeJob findJob(VolumeRights rights, String ref) throws Rejection {
+    if (!rights.isLimited()) {
+      return ObjectLookup.object(rights.state(), Kinds.VOLUME_JOB, ref);
+    }
+    var found =
+        rights.state().objects(Kinds.VOLUME_JOB).values().stream()
+            .filter(job -> job.getId().startsWith(ref) && rights.sees(job))
+            .toList();
+    if (found.size() != 1) {
+      throw Rejection.notFound("volume job %s not found: see \"skein volume jobs\"", ref);
+    }
+    return found.getFirst();
+  }
+
+  /// restic's errors may quote the repository's address and keys.
+  private static void hideRepository(ClusterState state, VolumeJobStatus.Builder status) {
+    var job = status.getJobBuilder();
+    job.setMessage(RepositoryCredentials.hide(state, job.getMessage()));
+    if (status.hasProgress()) {
+      var progress = status.getProgressBuilder();
+      progress.setActivity(RepositoryCredentials.hide(state, progress.getActivity()));
+    }
   }
 
   /// A command may hold a password, and so may its output or a task's output.
@@ -361,13 +405,16 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
   public void cancelJob(VolumeJobQuery query, StreamObserver<VolumeJobList> caller) {
     UnaryResponse.to(
         caller,
-        () -> jobs(mutations.commit(new Cancel(query.getId(), clock.instant())).admitted().id()));
+        () -> {
+          var cancel = new Cancel(query.getId(), Principals.CURRENT.get(), clock.instant());
+          return jobs(mutations.commit(cancel).admitted().id());
+        });
   }
 
-  private record Cancel(String ref, Instant now) implements Mutation.WithRules {
+  private record Cancel(String ref, Principal user, Instant now) implements Mutation.ForDeployers {
     @Override
     public AdmissionResult decide(ClusterState state) throws Rejection {
-      var job = VolumeJobRules.cancelled(ObjectLookup.object(state, Kinds.VOLUME_JOB, ref), now);
+      var job = VolumeJobRules.cancelled(findJob(new VolumeRights(user, state), ref), now);
       return AdmissionResult.of(job.getId(), ChangeSets.update(Kinds.VOLUME_JOB, job));
     }
   }

@@ -10,6 +10,9 @@ import dev.skein.proto.v1.RepositoryAccess;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.stream.Stream;
 
 /// Joins a repository with the latest versions of its secrets, for the node that runs restic. Pure.
 public final class RepositoryCredentials {
@@ -88,6 +91,30 @@ public final class RepositoryCredentials {
         .setPassword(secret(state, spec.getName(), spec.getPasswordSecret()))
         .setKeys(secret(state, spec.getName(), spec.getKeysSecret()))
         .build();
+  }
+
+  /// Removes the addresses, passwords and keys of all repositories from a text.
+  public static String hide(ClusterState state, String text) {
+    if (text.isEmpty()) {
+      return text;
+    }
+    var values = new ArrayList<String>();
+    for (var repository : state.objects(Kinds.REPOSITORY).values()) {
+      var spec = repository.getSpec();
+      values.add(spec.getUrl());
+      values.add(repository.getKeyring().getWorkerPassword().toStringUtf8());
+      Stream.of(spec.getPasswordSecret(), spec.getKeysSecret())
+          .flatMap(name -> Stream.ofNullable(state.byName(Kinds.SECRET, name)))
+          .flatMap(secret -> secret.getSpec().getData().toStringUtf8().lines())
+          .forEach(line -> values.add(line.replaceFirst("^AWS_\\w+=", "").strip()));
+    }
+    values.removeIf(String::isEmpty);
+    values.sort(Comparator.comparingInt(String::length).reversed());
+    var hidden = text;
+    for (var value : values) {
+      hidden = hidden.replace(value, "<hidden>");
+    }
+    return hidden;
   }
 
   private static ByteString secret(ClusterState state, String repository, String name)

@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.TextFormat;
 import dev.skein.common.time.Times;
+import dev.skein.manager.access.write.VolumeRights;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
 import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.model.access.Principals;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.BackupContents;
 import dev.skein.proto.v1.Loss;
@@ -64,7 +66,7 @@ class RestorePlanTest {
     var request = TextFormat.parse(text, RestoreVolumeRequest.class);
     var _ = RestorePlan.check(world.state(), request);
     return new RestorePlan(
-        world.state(),
+        new VolumeRights(Principals.LEADER, world.state()),
         request,
         snapshots,
         new Inventories(disks, Map.of()),

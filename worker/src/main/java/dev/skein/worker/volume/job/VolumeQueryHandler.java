@@ -51,6 +51,7 @@ public final class VolumeQueryHandler implements AutoCloseable {
         case SET_ASIDE -> staging.store().setAsideUnlessUsed(question.getSetAside());
         case INSPECT -> answer.setVolume(staging.store().get(question.getInspect()));
         case REMOVE -> remove(question.getRemove());
+        case RENAME -> staging.rename(question.getRename());
         case DATA ->
             answer
                 .setFound(ForeignData.OF_NODE.among(question.getData()))

@@ -253,6 +253,10 @@ record BackupRun(Restic restic, VolumeJob job, InstantSource clock) {
                   + String.join(",", ResticSnapshots.BACKUP, ResticSnapshots.SCHEDULED, series)));
       // An older snapshot may have a later time, from a clock that was ahead.
       own.runOf(job.getSnapshots(0)).ifPresent(run -> policy.add("--keep-tag=" + run));
+      if (job.hasRetentionSince()) {
+        own.runsBefore(series, Times.instant(job.getRetentionSince()))
+            .forEach(run -> policy.add("--keep-tag=" + run));
+      }
       change(SHORT_LOCK_PATIENCE, "forget", policy);
     }
     if (!waste.isEmpty() || !keep.isEmpty()) {

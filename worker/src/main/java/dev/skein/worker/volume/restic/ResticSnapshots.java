@@ -200,6 +200,15 @@ record ResticSnapshots(List<Entry> all) {
         .findAny();
   }
 
+  /// The tags of the runs that have made a series' scheduled backups before a time.
+  List<String> runsBefore(String series, Instant time) {
+    return all.stream()
+        .filter(entry -> entry.tags.containsAll(List.of(SCHEDULED, series)))
+        .filter(entry -> entry.instant().isBefore(time) && !entry.tag("run").isEmpty())
+        .map(entry -> entry.tag("run"))
+        .toList();
+  }
+
   /// The tags of the void runs.
   Set<String> voided() {
     return all.stream()

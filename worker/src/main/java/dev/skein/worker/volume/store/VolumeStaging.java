@@ -6,6 +6,7 @@ import dev.skein.host.file.FileTree;
 import dev.skein.host.file.PathHandle;
 import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.StandbySettings;
+import dev.skein.proto.v1.RenameQuestion;
 import dev.skein.proto.v1.RetiredVolume;
 import dev.skein.proto.v1.Volume;
 import dev.skein.proto.v1.VolumeJob;
@@ -132,6 +133,11 @@ public final class VolumeStaging {
   public List<String> running(String name) throws IOException {
     // The order matters, because a container runs before it stops starting.
     return store.users(name).stream().filter(id -> store.isStarting(id) || runs.test(id)).toList();
+  }
+
+  /// Renames a volume, unless a job or a running container uses it.
+  public void rename(RenameQuestion asked) throws IOException {
+    store.rename(asked, runs);
   }
 
   public void seal(VolumeJob job) throws IOException {

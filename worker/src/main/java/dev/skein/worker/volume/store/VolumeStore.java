@@ -8,6 +8,7 @@ import dev.skein.host.file.PrivateMount;
 import dev.skein.host.process.Programs;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.CreateVolumeRequest;
+import dev.skein.proto.v1.RenameQuestion;
 import dev.skein.proto.v1.Volume;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -415,6 +416,11 @@ public final class VolumeStore {
           }
           return users;
         });
+  }
+
+  /// Renames a volume, unless a job or a container that `runs` uses it.
+  void rename(RenameQuestion asked, Predicate<String> runs) throws IOException {
+    new VolumeRenaming(this, busy, directories).rename(asked, runs);
   }
 
   /// Makes an old copy of a volume, which stays for a day, unless tasks or a job use the volume.

@@ -69,7 +69,9 @@ case $command in
       [ "$command" != __resident ] || become_resident
       ask_resident "$@"
     fi
-    case $command in stack | image | cp | vm)
+    # Of the route commands, only this one converts JSON.
+    case "$command: $* " in route:*' route logs '*) command=route-logs ;; esac
+    case $command in stack | image | cp | vm | route-logs)
       cache=${client_cache%.aot}-stack.aot jars=$all_jars flags="$flags $stack_flags"
       # Without a locale, as in CI, Java finds no file and reads no variable with a character beyond ASCII.
       # On a Mac it always does, and Perl would complain of a locale that older releases lack.

@@ -63,6 +63,7 @@ class RolesTest {
       route.list          | 200 200     200     200
       route.public        | 200 200     200     200
       route.ca            | 200 200     200     200
+      route.logs          | 403 403     200/404 200 | ?route=$S.example.com
       route.renew         | 403 403     403     404 | | {"Host": "any.example.com"}
       exception.list      | 403 403     403     200
       exception.settle    | 403 403     403     200 | | {"Close": true}

@@ -26,6 +26,7 @@ import dev.skein.worker.agent.FileJournal;
 import dev.skein.worker.agent.ImageQueries;
 import dev.skein.worker.agent.log.LogStore;
 import dev.skein.worker.agent.log.forward.LogForwarder;
+import dev.skein.worker.agent.log.request.RequestSearcher;
 import dev.skein.worker.agent.session.LeaderCalls;
 import dev.skein.worker.agent.session.ManagerConnector;
 import dev.skein.worker.agent.task.WorkerTask;
@@ -348,6 +349,8 @@ public final class WorkerNode implements AutoCloseable {
       made.hooks().onGuest(guests::watch);
       made.hooks().confirmRoutingAfter(ingress::served);
       made.hooks().keepLogsIn(logs, this::configureLogs);
+      var requests = NodeMesh.proxyDirectory(config.directory()).requestLog();
+      made.hooks().searchRequestsIn(new RequestSearcher(requests));
       made.hooks().checkDiskWith(checker::diskFails);
       made.hooks().whenAlone(() -> blocking.execute(tunnelKey::restore));
       made.start();

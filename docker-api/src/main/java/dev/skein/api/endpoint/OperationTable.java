@@ -33,6 +33,7 @@ import dev.skein.api.endpoint.image.ImageEndpoints;
 import dev.skein.api.endpoint.image.OutdatedImageEndpoints;
 import dev.skein.api.endpoint.image.RecentLookupFailures;
 import dev.skein.api.endpoint.image.RegistryEndpoints;
+import dev.skein.api.endpoint.log.RouteLogStream;
 import dev.skein.api.endpoint.network.NetworkEndpoints;
 import dev.skein.api.endpoint.problem.ProblemEndpoints;
 import dev.skein.api.endpoint.route.RouteEndpoints;
@@ -109,6 +110,7 @@ public final class OperationTable {
     table.addAll(new ConvergenceEndpoints(client).operations());
     table.addAll(new StackEndpoints(client).operations());
     table.addAll(new RouteEndpoints(client).operations());
+    table.add(new RouteLogStream(client, clock).operation());
     table.addAll(new ExceptionEndpoints(client).operations());
     table.addAll(new ProblemEndpoints(client, node).operations());
     table.addAll(new UpgradeEndpoints(client).operations());

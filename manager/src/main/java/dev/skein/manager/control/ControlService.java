@@ -188,6 +188,11 @@ public final class ControlService extends ControlGrpc.ControlImplBase {
   }
 
   @Override
+  public void routeLogs(LogsRequest request, StreamObserver<LogsResponse> observer) {
+    logs.accept(request, observer);
+  }
+
+  @Override
   public void searchLogs(LogsRequest request, StreamObserver<LogsResponse> observer) {
     logs.accept(request, observer);
   }

@@ -16,26 +16,30 @@ public final class LogPositions {
   /// The most tasks; their positions fit into one message.
   private static final int TASKS_MAX = 50_000;
 
-  private final Map<String, Map<LogStream, Long>> offsets = new HashMap<>();
+  private final Map<String, Map<LogStream, LogPosition>> offsets = new HashMap<>();
   private boolean complete = true;
 
   /// Notes where a stream begins or continues.
-  public void add(LogPosition position) {
-    add(position.getTaskId(), position.getStream(), position.getOffset());
-  }
-
-  /// Notes that a line was read.
-  public synchronized void add(LogLine line) {
-    if (line.hasEndOffset()) {
-      add(line.getTaskId(), line.getStream(), line.getEndOffset());
+  public synchronized void add(LogPosition position) {
+    if (offsets.size() < TASKS_MAX || offsets.containsKey(position.getTaskId())) {
+      offsets
+          .computeIfAbsent(position.getTaskId(), _ -> new EnumMap<>(LogStream.class))
+          .put(position.getStream(), position);
     } else {
       complete = false;
     }
   }
 
-  private synchronized void add(String taskId, LogStream stream, long offset) {
-    if (offsets.size() < TASKS_MAX || offsets.containsKey(taskId)) {
-      offsets.computeIfAbsent(taskId, _ -> new EnumMap<>(LogStream.class)).put(stream, offset);
+  /// Notes that a line was read.
+  public synchronized void add(LogLine line) {
+    if (line.hasEndOffset()) {
+      add(
+          LogPosition.newBuilder()
+              .setTaskId(line.getTaskId())
+              .setStream(line.getStream())
+              .setSegment(line.getSegment())
+              .setOffset(line.getEndOffset())
+              .build());
     } else {
       complete = false;
     }
@@ -56,10 +60,7 @@ public final class LogPositions {
     var positions = new ArrayList<LogPosition>();
     for (var task : offsets.entrySet()) {
       if (taskIds.test(task.getKey())) {
-        var position = LogPosition.newBuilder().setTaskId(task.getKey());
-        for (var stream : task.getValue().entrySet()) {
-          positions.add(position.setStream(stream.getKey()).setOffset(stream.getValue()).build());
-        }
+        positions.addAll(task.getValue().values());
       }
     }
     return positions;

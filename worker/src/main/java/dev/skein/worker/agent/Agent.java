@@ -129,7 +129,13 @@ public final class Agent implements AutoCloseable {
             TaskEffectExecutor.Timeouts.DEFAULT,
             this::happened);
     runner.beforeRemoval(task -> hooks.removal.accept(task));
-    logs = new LogPublisher(tasks::get, runner::runtimeOf, () -> hooks.storedLogs.get(), blocking);
+    logs =
+        new LogPublisher(
+            tasks::get,
+            runner::runtimeOf,
+            () -> hooks.storedLogs.get(),
+            () -> hooks.requestLog,
+            blocking);
     var memory = journal.read();
     link =
         new SessionKeeper(

@@ -7,6 +7,7 @@ import dev.skein.proto.v1.LogSettings;
 import dev.skein.proto.v1.Node;
 import dev.skein.worker.agent.log.LogStore;
 import dev.skein.worker.agent.log.StoredLog;
+import dev.skein.worker.agent.log.request.RequestSearcher;
 import dev.skein.worker.agent.task.WorkerTask;
 import io.grpc.Channel;
 import java.util.List;
@@ -16,6 +17,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /// Where a worker's other parts hear from the agent. The agent's thread calls the hooks, so they
 /// must not block.
@@ -27,6 +29,7 @@ public final class AgentHooks {
   Consumer<DispatcherMessage> message = _ -> {};
   Supplier<CompletableFuture<Void>> routingServed = () -> CompletableFuture.completedFuture(null);
   Supplier<List<StoredLog>> storedLogs = List::of;
+  @Nullable RequestSearcher requestLog;
   Consumer<WorkerTask> removal = _ -> {};
   Consumer<LogSettings> logSettings = _ -> {};
   BooleanSupplier diskFails = () -> false;
@@ -56,6 +59,11 @@ public final class AgentHooks {
     storedLogs = store::all;
     removal = store::keep;
     logSettings = settings;
+  }
+
+  /// Lets managers search the requests that this node's HTTP proxy has logged.
+  public void searchRequestsIn(RequestSearcher log) {
+    requestLog = log;
   }
 
   /// Sets the handler for the leader's requests to run a command.

@@ -33,6 +33,7 @@ public final class RouteCommands {
     return new Group(
         "Manage HTTP routes and their TLS certificates",
         Entry.ls("List routes", RouteCommands::ls),
+        new Entry("logs", "Show the requests of a route", RouteLogsCommand::leaf),
         new Entry(
             "maintenance", "Serve a maintenance page on a route", RouteMaintenanceCommand::leaf),
         new Entry("public", "List endpoints that have no access control", RoutePublicCommand::leaf),

@@ -8,7 +8,6 @@ import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.ListingFlags;
-import dev.skein.cli.framework.UsageException;
 import java.io.IOException;
 import java.util.List;
 import java.util.stream.Stream;
@@ -28,14 +27,7 @@ public record LogSearchRequest(String stack, List<String> sources) {
   public int print(
       CommandContext context, Arguments arguments, EngineClient.Change<List<String>> present)
       throws IOException {
-    ServiceLogsCommand.requireValidTail(arguments);
-    arguments.refuseEmpty("grep");
-    if (arguments.is("ignore-case") && !arguments.has("grep")) {
-      throw new UsageException("--ignore-case needs --grep");
-    }
-    if (arguments.has("until") && arguments.is("follow")) {
-      throw new UsageException("--until and --follow do not go together");
-    }
+    ServiceLogsCommand.requireValidSearch(arguments);
     var needed = arguments.is("all") || Stream.of("grep", "until").anyMatch(arguments::has);
     List<String> paths = List.of();
     FailureException absent = null;

@@ -72,7 +72,15 @@ public final class ServiceLogsCommand {
             });
   }
 
-  static void requireValidTail(Arguments arguments) {
+  /// Checks the options that all log commands have.
+  public static void requireValidSearch(Arguments arguments) {
+    arguments.refuseEmpty("grep");
+    if (arguments.is("ignore-case") && !arguments.has("grep")) {
+      throw new UsageException("--ignore-case needs --grep");
+    }
+    if (arguments.has("until") && arguments.is("follow")) {
+      throw new UsageException("--until and --follow do not go together");
+    }
     String tail = arguments.text("tail");
     if (tail != null && !tail.equals("all")) {
       try {

@@ -178,7 +178,7 @@ public record LogStream(ControlClient control) {
     return options.build();
   }
 
-  private static long tail(ApiRequest<?> request) {
+  static long tail(ApiRequest<?> request) {
     var text = request.query("tail");
     if (text == null || text.equals("all")) {
       return -1;

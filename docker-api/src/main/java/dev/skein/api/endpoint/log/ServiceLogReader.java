@@ -11,8 +11,8 @@ import java.util.ArrayDeque;
 import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 
-/// Reads the logs of a service or a task. A follower continues with the next leader, each line
-/// once. Owned by one thread.
+/// Reads the logs of a service, a task or a route. A follower continues with the next leader, each
+/// line once. Owned by one thread.
 final class ServiceLogReader {
   private final ControlClient control;
   private final LogPositions positions = new LogPositions();
@@ -28,9 +28,10 @@ final class ServiceLogReader {
   ServiceLogReader(ControlClient control, LogsRequest request) {
     this.control = control;
     this.request = request;
+    request.getOptions().getPositionsList().forEach(positions::add);
   }
 
-  /// Begins a search, and fails if it is refused or finds no service and no task.
+  /// Begins a search, and fails if it is refused or finds no service, task or route.
   void awaitFound() throws StatusException, InterruptedException {
     var begun = begin();
     call = begun;
@@ -48,6 +49,9 @@ final class ServiceLogReader {
 
   private BlockingClientCall<?, LogsResponse> begin() {
     var leader = control.stream();
+    if (request.hasRequests()) {
+      return leader.routeLogs(request);
+    }
     return request.hasSearch() ? leader.searchLogs(request) : leader.logs(request);
   }
 
@@ -94,7 +98,7 @@ final class ServiceLogReader {
 
   private LogsResponse interruption() {
     interrupted = true;
-    var resumed = request.toBuilder().setResumed(request.hasSearch());
+    var resumed = request.toBuilder().setResumed(request.hasSearch() || request.hasRequests());
     // A task without a position has begun meanwhile, so all its lines are new.
     resumed
         .getOptionsBuilder()

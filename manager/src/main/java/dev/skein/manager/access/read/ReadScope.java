@@ -87,6 +87,11 @@ public final class ReadScope {
         || (Principals.has(principal, UserRole.USER_ROLE_VIEWER) && tenant.hasStack(name));
   }
 
+  /// The stacks that limit the caller: names, or prefixes that end in `*`.
+  public List<String> stacks() {
+    return principal.getStacksList();
+  }
+
   public boolean mayChangeStack(String name) {
     return isAdmin()
         || (principal.getRole() == UserRole.USER_ROLE_DEPLOYER && tenant.hasStack(name));

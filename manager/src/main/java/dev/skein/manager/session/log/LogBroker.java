@@ -44,7 +44,7 @@ import java.util.function.BiPredicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/// Collects the logs of services and tasks on the leader.
+/// Collects the logs of services, tasks and routes on the leader.
 ///
 /// Each call asks every node that has tasks of it, and a search asks all nodes; missing logs become
 /// warnings. A follower also gets tasks and nodes that appear later. The bookkeeping runs on the
@@ -84,7 +84,8 @@ public final class LogBroker implements DispatchListener {
     leadership = new Leadership(store, loop, send);
   }
 
-  /// Answers Control.Logs and SearchLogs. The caller must have checked that this manager leads.
+  /// Answers Control.Logs, SearchLogs and RouteLogs. The caller must have checked that this manager
+  /// leads.
   public void logs(LogsRequest asked, StreamObserver<LogsResponse> observer) {
     var out = (ServerCallStreamObserver<LogsResponse>) observer;
     var current = leadership;
@@ -124,7 +125,7 @@ public final class LogBroker implements DispatchListener {
     }
     var now = state.index() > asSeen.index() ? state : asSeen;
     calls.add(call);
-    if (!call.target.serviceIds().isEmpty()) {
+    if (call.target.exists()) {
       call.found();
     }
     var searched = now.nodes().values().stream().map(Node::getId).toList();
@@ -144,7 +145,7 @@ public final class LogBroker implements DispatchListener {
       List<String> searched,
       boolean later) {
     var byNode = new TreeMap<String, List<Task>>();
-    var searches = call.target.search() == null ? Set.<String>of() : Set.copyOf(searched);
+    var searches = call.target.isSearch() ? Set.copyOf(searched) : Set.<String>of();
     searches.forEach(nodeId -> byNode.put(nodeId, new ArrayList<>()));
     for (var task : tasks) {
       if (call.target.wants(task) && AssignmentBuilder.isAssigned(task) && call.ask(task)) {

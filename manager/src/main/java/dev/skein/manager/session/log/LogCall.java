@@ -51,10 +51,10 @@ final class LogCall {
     this.target = target;
   }
 
-  /// Tells a searching client, once, that there is a service or a task. Thread-safe.
+  /// Tells a searching client, once, that there is a service, a task or a route. Thread-safe.
   void found() {
     synchronized (this) {
-      if (!found && target.search() != null) {
+      if (!found && target.isSearch()) {
         client.add(LogsResponse.newBuilder().setFound(true).build(), () -> {});
       }
       found = true;
@@ -70,7 +70,10 @@ final class LogCall {
   /// Ends the call after its last line, and tells what a search has not found.
   void complete() {
     var missing = String.join(", ", target.missing());
-    if (missing.isEmpty() || resumes()) {
+    var requests = target.requests();
+    if (requests != null && !isFound()) {
+      client.complete(Status.NOT_FOUND.withDescription(requests.notFoundMessage()));
+    } else if (missing.isEmpty() || resumes()) {
       client.complete(Status.OK);
     } else if (isFound()) {
       client.warn("no such task or service: " + missing);
@@ -134,6 +137,11 @@ final class LogCall {
       } else {
         client.notice("node %s continues only with its present tasks".formatted(logs.nodeName));
       }
+    }
+    var requests = target.requests();
+    if (requests != null) {
+      message.setRequests(requests.filter());
+      stopped = positions.of(id -> RouteLogTarget.isLogOf(logs.nodeId, id));
     }
     var asked = options.toBuilder().clearPositions().addAllPositions(stopped);
     if (later) {

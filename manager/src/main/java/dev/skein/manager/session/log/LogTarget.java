@@ -37,6 +37,7 @@ final class LogTarget {
   private final Set<String> missing = new ConcurrentSkipListSet<>();
 
   private @Nullable LogSearch search;
+  private @Nullable RouteLogTarget requests;
 
   private LogTarget(ReadScope scope) {
     this.scope = scope;
@@ -45,7 +46,10 @@ final class LogTarget {
   /// @throws Rejection for an invalid search, and for a missing object outside a search
   static LogTarget of(ReadScope scope, LogsRequest asked) throws Rejection {
     var target = new LogTarget(scope);
-    if (asked.hasSearch()) {
+    if (asked.hasRequests()) {
+      checkOptions(asked);
+      target.requests = RouteLogTarget.of(scope, asked);
+    } else if (asked.hasSearch()) {
       check(asked);
       target.resolve(asked.getSearch());
     } else if (asked.getOptions().hasPattern()) {
@@ -67,6 +71,10 @@ final class LogTarget {
       throw Rejection.invalid(
           "a search takes %1$d sources of %1$d characters at most", SOURCES_MAX);
     }
+    checkOptions(asked);
+  }
+
+  private static void checkOptions(LogsRequest asked) throws Rejection {
     if (asked.getOptions().getFollow() && asked.getOptions().hasUntil()) {
       throw Rejection.invalid("follow and until do not go together");
     }
@@ -139,6 +147,21 @@ final class LogTarget {
     return search;
   }
 
+  /// Null unless the call is for the requests of a route.
+  @Nullable RouteLogTarget requests() {
+    return requests;
+  }
+
+  /// Whether all nodes are asked, not only those with tasks.
+  boolean isSearch() {
+    return search != null || requests != null;
+  }
+
+  /// Whether the state has something that the call names.
+  boolean exists() {
+    return requests == null ? !serviceIds.isEmpty() : requests.hasRoute();
+  }
+
   Set<String> missing() {
     return missing;
   }
@@ -161,9 +184,11 @@ final class LogTarget {
     return serviceIds.stream().flatMap(id -> now.tasksOfService(id).stream()).toList();
   }
 
-  /// Whether one of the services still exists, or one of the tasks has not ended.
+  /// Whether one of the services still exists, or one of the tasks has not ended. A route can
+  /// return at any time.
   boolean mayGrow(ClusterState now) {
-    return wholeServices.stream().anyMatch(id -> now.service(id) != null)
+    return requests != null
+        || wholeServices.stream().anyMatch(id -> now.service(id) != null)
         || taskIds.stream()
             .map(now::task)
             .anyMatch(task -> task != null && !TaskStates.isTerminal(task.getStatus().getState()));

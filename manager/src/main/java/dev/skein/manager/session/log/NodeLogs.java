@@ -1,13 +1,16 @@
 package dev.skein.manager.session.log;
 
 import dev.skein.manager.session.feed.ReportSanitizer;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.LogLine;
+import dev.skein.proto.v1.LogPosition;
 import dev.skein.proto.v1.LogsResponse;
 import dev.skein.proto.v1.PublishLogsMessage;
 import io.grpc.Status;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
@@ -49,6 +52,9 @@ final class NodeLogs {
   boolean publishing;
   private boolean closed;
 
+  /// Whether the node turned out to have no request log.
+  private boolean isOutdated;
+
   /// @param id the subscription's id
   /// @param nodeName for messages
   NodeLogs(String id, LogCall call, String nodeId, String nodeName, Instant deadline) {
@@ -68,7 +74,10 @@ final class NodeLogs {
   /// Tells the client that this node's lines are missing. That is a failure, unless the node is not
   /// known to have any.
   void tellMissing(String why) {
-    if (sources.isEmpty() && !publishing) {
+    var requests = call.target.requests();
+    if (requests != null && ((publishing && !isOutdated) || requests.isServedBy(nodeId))) {
+      call.client.warn("node %s %s: its requests are missing".formatted(nodeName, why));
+    } else if (requests != null || (sources.isEmpty() && !publishing)) {
       call.client.notice("node %s %s: any logs that it keeps are missing".formatted(nodeName, why));
     } else {
       var which = sources.isEmpty() ? "former tasks" : tasks();
@@ -98,6 +107,10 @@ final class NodeLogs {
                   LINES_MAX,
                   MESSAGE_BYTES_MAX));
     }
+    var requests = call.target.requests();
+    if (requests != null) {
+      return takeRequests(requests, message, more);
+    }
     var refusal = call.target.search() == null ? null : takeSearch(message);
     if (refusal != null) {
       return refusal;
@@ -118,23 +131,65 @@ final class NodeLogs {
     }
     var starts =
         message.getStartsList().stream().filter(it -> source(it.getTaskId()).isPresent()).toList();
+    pass(message, starts, named, more);
+    return null;
+  }
+
+  private @Nullable Status takeRequests(
+      RouteLogTarget requests, PublishLogsMessage message, Runnable more) {
+    if (!message.getSearchesRequests() && !isOutdated) {
+      isOutdated = true;
+      tellMissing("runs release " + FeatureLevels.PREVIOUS_RELEASE);
+    }
+    var logIds =
+        Stream.concat(
+            message.getLinesList().stream().map(LogLine::getTaskId),
+            message.getStartsList().stream().map(LogPosition::getTaskId));
+    if (!logIds.allMatch(logId -> RouteLogTarget.isLogOf(nodeId, logId))) {
+      return Status.PERMISSION_DENIED.withDescription("not a request log of this node");
+    }
+    var named = new ArrayList<LogLine>(message.getLinesCount());
+    for (var line : message.getLinesList()) {
+      if (!ReportSanitizer.isTime(line.getTimestamp())) {
+        return Status.INVALID_ARGUMENT.withDescription("a line without a time");
+      }
+      if (requests.admits(line)) {
+        named.add(requests.withNames(line, nodeName));
+      }
+    }
+    if (!named.isEmpty()) {
+      call.found();
+    }
+    pass(message, message.getStartsList(), named, more);
+    return null;
+  }
+
+  private void pass(
+      PublishLogsMessage message, List<LogPosition> starts, List<LogLine> named, Runnable more) {
     starts.forEach(call.positions::add);
     named.forEach(call.positions::add);
-    if (!message.getWarning().isEmpty() || !starts.isEmpty()) {
+    if (!message.getWarning().isEmpty() || !message.getNotice().isEmpty() || !starts.isEmpty()) {
+      // A node that reads its request log doesn't know its own name.
+      var prefix = call.target.requests() == null ? "" : "node " + nodeName + " ";
       var told =
           LogsResponse.newBuilder()
-              .setWarning(
-                  new ReportSanitizer().line("warning", message.getWarning(), WARNING_CHARS))
+              .setWarning(sanitize(prefix, message.getWarning()))
+              .setNotice(sanitize(prefix, message.getNotice()))
               .addAllStarts(starts);
       // Ask for more only once this is sent, or a node could fill the memory with such messages.
       call.client.add(told.build(), named.isEmpty() ? more : () -> {});
       call.client.flush();
       if (named.isEmpty()) {
-        return null;
+        return;
       }
     }
     call.merge.add(lines, named, more);
-    return null;
+  }
+
+  private static String sanitize(String prefix, String text) {
+    return text.isEmpty()
+        ? ""
+        : prefix + new ReportSanitizer().line("warning", text, WARNING_CHARS);
   }
 
   /// Notes the tasks that the node has found, or returns why its lines are refused.

@@ -10,6 +10,8 @@ import dev.skein.proto.v1.LogSubscription;
 import dev.skein.proto.v1.PublishLogsMessage;
 import dev.skein.proto.v1.PublishLogsResponse;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.worker.agent.log.request.RequestSearch;
+import dev.skein.worker.agent.log.request.RequestSearcher;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.TaskRuntime;
 import dev.skein.worker.runtime.log.LogOptions;
@@ -78,6 +80,7 @@ final class LogPublication {
   private final ReentrantLock line = new ReentrantLock(true);
 
   private volatile boolean cancelled;
+  private volatile @Nullable RequestSearch requests;
   private volatile @Nullable ClientCallStreamObserver<PublishLogsMessage> out;
 
   /// An item that a reader hands to the sender.
@@ -89,6 +92,8 @@ final class LogPublication {
     record Origin(LogOrigin origin) implements Piece {}
 
     record Warning(String text) implements Piece {}
+
+    record Notice(String text) implements Piece {}
 
     record End(String taskId) implements Piece {}
   }
@@ -125,6 +130,48 @@ final class LogPublication {
     open();
     blocking.execute(() -> merge(blocking));
     blocking.execute(this::send);
+  }
+
+  /// Opens the stream and starts to search the request log.
+  void start(ExecutorService blocking, RequestSearcher log) {
+    var search = log.search(subscription, nodeId, new RequestOutput());
+    requests = search;
+    open();
+    blocking.execute(() -> {
+      try {
+        search.run();
+      } finally {
+        end(MERGE);
+      }
+    });
+    blocking.execute(this::send);
+  }
+
+  private final class RequestOutput implements RequestSearch.Output {
+    @Override
+    public void line(LogLine request) {
+      put(new Piece.Line(request));
+    }
+
+    @Override
+    public void position(LogPosition position) {
+      put(new Piece.Start(position));
+    }
+
+    @Override
+    public void notice(String text) {
+      put(new Piece.Notice(text));
+    }
+
+    @Override
+    public void warning(String text) {
+      put(new Piece.Warning(text));
+    }
+
+    @Override
+    public boolean isCancelled() {
+      return cancelled;
+    }
   }
 
   /// Sends a warning and ends the stream.
@@ -178,7 +225,8 @@ final class LogPublication {
     return PublishLogsMessage.newBuilder()
         .setSubscriptionId(subscription.getSubscriptionId())
         // A leader of release 0.9.0 refuses searches without this marker.
-        .setSearches(true);
+        .setSearches(true)
+        .setSearchesRequests(true);
   }
 
   private void open() {
@@ -442,6 +490,9 @@ final class LogPublication {
         case Piece.Warning(var text) ->
             message.setWarning(
                 message.getWarning().isEmpty() ? text : message.getWarning() + "; " + text);
+        case Piece.Notice(var text) ->
+            message.setNotice(
+                message.getNotice().isEmpty() ? text : message.getNotice() + ", and " + text);
         case Piece.End(var taskId) -> {
           open.remove(taskId);
           if (!taskId.equals(MERGE)) {
@@ -454,6 +505,10 @@ final class LogPublication {
   }
 
   private long progress() {
+    var search = requests;
+    if (search != null && !options.follow()) {
+      return search.bytesRead();
+    }
     var filter = options.filter();
     return filter == null || options.follow() ? 0 : filter.examined();
   }

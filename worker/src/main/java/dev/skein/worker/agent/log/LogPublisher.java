@@ -2,6 +2,7 @@ package dev.skein.worker.agent.log;
 
 import dev.skein.proto.v1.LogOptions;
 import dev.skein.proto.v1.LogSubscription;
+import dev.skein.worker.agent.log.request.RequestSearcher;
 import dev.skein.worker.agent.task.WorkerTask;
 import dev.skein.worker.runtime.TaskRuntime;
 import io.grpc.Channel;
@@ -22,21 +23,25 @@ public final class LogPublisher {
   private final Function<String, @Nullable WorkerTask> tasks;
   private final Function<WorkerTask, @Nullable TaskRuntime> runtimes;
   private final Supplier<List<StoredLog>> stored;
+  private final Supplier<@Nullable RequestSearcher> requests;
   private final ExecutorService blocking;
   private final Map<String, LogPublication> open = new ConcurrentHashMap<>();
 
   /// @param tasks the node's tasks by id
   /// @param runtimes the runtime of a task
   /// @param stored as [LogStore#all]
+  /// @param requests the log of the node's HTTP proxy; null if the node has none
   /// @param blocking runs blocking reads and sends
   public LogPublisher(
       Function<String, @Nullable WorkerTask> tasks,
       Function<WorkerTask, @Nullable TaskRuntime> runtimes,
       Supplier<List<StoredLog>> stored,
+      Supplier<@Nullable RequestSearcher> requests,
       ExecutorService blocking) {
     this.tasks = tasks;
     this.runtimes = runtimes;
     this.stored = stored;
+    this.requests = requests;
     this.blocking = blocking;
   }
 
@@ -63,8 +68,14 @@ public final class LogPublisher {
           "node %s publishes %d logs already, its limit".formatted(nodeId, SUBSCRIPTIONS_MAX));
       return;
     }
-    if (open.putIfAbsent(id, publication) == null) {
+    if (open.putIfAbsent(id, publication) != null) {
+      return;
+    }
+    var requestLog = subscription.hasRequests() ? requests.get() : null;
+    if (requestLog == null) {
       publication.start(blocking);
+    } else {
+      publication.start(blocking, requestLog);
     }
   }
 

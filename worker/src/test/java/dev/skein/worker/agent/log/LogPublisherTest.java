@@ -56,7 +56,8 @@ final class LogPublisherTest {
       asked.getSearchBuilder().addSources("web");
       asked.getOptionsBuilder().setStdout(true).setTail(-1);
       asked.getOptionsBuilder().getPatternBuilder().setText("[ab]{900}[cd]");
-      var publisher = new LogPublisher(_ -> null, _ -> null, node.store()::all, blocking);
+      var publisher =
+          new LogPublisher(_ -> null, _ -> null, node.store()::all, () -> null, blocking);
       publisher.subscribe(asked.build(), "w1", channel);
       try {
         // The greeting and the origin come first, and an end would be the third and last message.

@@ -31,7 +31,8 @@ record WriterLog(String id, String serviceId, List<Segment> segments) {
 
   /// Identifies a segment in positions.
   static long number(Segment segment) {
-    return segment.first().getEpochSecond() * 1_000_000 + segment.first().getNano() / 1_000;
+    var first = segment.first();
+    return first.getEpochSecond() * 1_000_000 + first.getNano() / 1_000;
   }
 
   LogPosition position(Segment segment, long offset) {

@@ -64,6 +64,7 @@ public final class ContainerOptions {
                   "oom_score_adj",
                   "OomScoreAdj")
               .flag("oom-score-adj", "Out-of-memory (OOM) score adjustment, -1000 to 1000"),
+          row(CONTAINER, "Umask", UmaskOption.TYPE, "umask", "Umask").exportsZero(),
           row(OWNERS, "Network", TEXT, NONE, "Network of"),
           row(OWNERS, "PID", TEXT, NONE, "PID of"),
           row(OWNERS, "IPC", TEXT, NONE, "IPC of"),

@@ -1,6 +1,7 @@
 package dev.skein.cli.option;
 
 import static dev.skein.cli.option.OptionType.DURATION;
+import static dev.skein.cli.option.OptionType.SWITCH;
 import static dev.skein.cli.option.OptionType.TEXT;
 import static dev.skein.cli.option.OptionType.choice;
 import static dev.skein.cli.option.ServiceOption.row;
@@ -26,14 +27,21 @@ public final class ScheduleOptions {
           row(
                   SCHEDULE,
                   "Concurrency",
-                  choice(ScheduleConcurrency::values, "forbid", "allow", "replace"),
+                  choice(ScheduleConcurrency::values, "forbid", "queue", "allow", "replace"),
                   "x-skein.schedule.concurrency",
                   "Concurrency")
               .flag("concurrency", "Policy for overlapping runs")
               .byDefault("forbid")
               .shownIfAbsent("forbid"),
           row(SCHEDULE, "Timeout", DURATION, "x-skein.schedule.timeout", "Timeout")
-              .flag("schedule-timeout", "Stop a run that lasts longer than this; 0 for no limit"));
+              .flag("schedule-timeout", "Stop a run that lasts longer than this; 0 for no limit"),
+          row(SCHEDULE, "SkipMissed", SWITCH, "x-skein.schedule.skip_missed", "Skip Missed"),
+          row(
+              SCHEDULE,
+              "ScheduledOnly",
+              SWITCH,
+              "x-skein.schedule.scheduled_only",
+              "Scheduled Only"));
 
   private ScheduleOptions() {}
 }

@@ -95,6 +95,12 @@ public final class StackRuns {
           "stack %s has no service %s: name the Compose file of an undeployed one with -c",
           project.getName(), name);
     }
+    if (spec.getSchedule().getScheduledOnly()) {
+      throw Rejection.precondition(
+          "job %s runs only on its schedule: to allow this run, remove \"manual: false\" from its"
+              + " triggers",
+          name);
+    }
     var id = ids.next();
     var host = ServiceDeployStep.registry(spec);
     var logins = new HashMap<>(stack.getRegistryAuthsMap());

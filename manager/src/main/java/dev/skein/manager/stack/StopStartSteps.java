@@ -224,7 +224,7 @@ final class StopStartSteps {
   /// Ends a stop. A scheduled job skips the runs that were due meanwhile.
   static Service.Builder resume(Service.Builder service, Instant now) {
     if (service.getStopped() && service.getSpec().hasSchedule()) {
-      service.getJobStatusBuilder().setScheduledAt(Times.timestamp(now));
+      service.getJobStatusBuilder().setScheduledAt(Times.timestamp(now)).clearQueued();
     }
     return service.clearStopped();
   }

@@ -93,6 +93,25 @@ final class StackRunsTest extends StackWorld {
   }
 
   @Test
+  void aManualJobRunsOnlyOnRequest() throws Rejection {
+    spec("task").getModeBuilder().getReplicatedJobBuilder();
+    spec("task").getScheduleBuilder().setExpression("@manual");
+    deployed();
+    container("task").addEnv("CHANGED=1");
+    deployed();
+    world.passWorking(ofSeconds(100));
+    assertThat(world.state().tasksOfService(service("task").getId())).isEmpty();
+    assertThat(world.running(run("task"))).hasSize(1);
+  }
+
+  @Test
+  void aJobMayRefuseRunsOutsideItsSchedule() {
+    spec("task").getModeBuilder().getReplicatedJobBuilder();
+    spec("task").getScheduleBuilder().setExpression("@daily").setScheduledOnly(true);
+    assertThatThrownBy(() -> run("task")).hasMessageContaining("runs only on its schedule");
+  }
+
+  @Test
   void anUnknownServiceIsRefused() {
     entry("web");
     assertThatThrownBy(() -> run("wbe")).hasMessageContaining("no such service");

@@ -132,6 +132,9 @@ public final class ContainerSettingRules {
     require(
         spec.getOomScoreAdj() >= -OOM_SCORE_MAX && spec.getOomScoreAdj() <= OOM_SCORE_MAX,
         "oom-score-adj " + spec.getOomScoreAdj() + " must be between -1000 and 1000");
+    require(
+        Integer.compareUnsigned(spec.getUmask(), 0777) <= 0,
+        "umask 0" + Integer.toOctalString(spec.getUmask()) + " must be between 0 and 0777");
     require(spec.getShmSize() >= 0, "invalid shm-size " + spec.getShmSize());
     require(
         !spec.getSystem() || !(spec.getInit() || spec.getHostPid()),

@@ -34,6 +34,17 @@ class ComposePropertyTest extends ParserProperties {
     var port = any(all(optional("127.0.0.1:"), number(1, 65535), ":80", optional("/udp")), "80-82");
     var mount = word("./a:/a:ro data:/data/ /b ~/c:/c:z {type:\ttmpfs,target:\t/t}");
     var variable = any("A=1", "export B='x\ny'", "C=\"$A\\n\\$\" # c", "# c", "D: ${E:-f}", "G");
+    var step =
+        any(
+            "command: a, privileged: false",
+            "volumes: !override [data:/d], secrets: [key]",
+            "environment: {K: !reset null}, env_file: .env",
+            "entrypoint: null, networks: !reset []");
+    var triggers =
+        any(
+            "manual: true",
+            "manual: false, schedule: ['0 3 * * *']",
+            "schedule: [{cron: '@daily', timezone: UTC, concurrency: queue, missed_fires: skip}]");
     return all(
         "x-base: &base {image: a, user: me, x-any: [",
         several(value, ", ").map(ComposePropertyTest::quotedVariables),
@@ -50,6 +61,14 @@ class ComposePropertyTest extends ParserProperties {
         optional("    secrets: [{source: key, mode: ", word("0440 288 '0600'"), "}]\n"),
         optional("    deploy: {resources: {limits: {cpus: .50, memory: 1.5g}}}\n"),
         optional("    healthcheck: {test: a, interval: ", number(0, 9999), "s}\n"),
+        optional("    umask: ", word("027 0o77 '0' 18"), "\n"),
+        optional("    networks: {default: {use_service_name_alias: ", word("true no"), "}}\n"),
+        optional("    pre_start: [{", step, "}]\n"),
+        optional(
+            "jobs:\n  once: {<<: *base, depends_on: [db], triggers: {",
+            triggers,
+            "}}\n",
+            optional("  again: {extends: once, depends_on: [once], profiles: !reset []}\n")),
         "volumes: {data: }\nsecrets: {key: {environment: A}}\n",
         optional("---\nservices: {web: {ports: !override [81], build: !reset }}\n"),
         BETWEEN,

@@ -48,7 +48,7 @@ class GeneratedFieldsTest {
         """
         labels command hostname dir user groups stop_signal init tty open_stdin read_only hosts
         dns_config privileges sysctls capability_add capability_drop ulimits oom_score_adj devices
-        shm_size mounts.consistency mounts.bind_options mounts.tmpfs_options mounts.image_options\
+        umask shm_size mounts.consistency mounts.bind_options mounts.tmpfs_options mounts.image_options\
         """);
     exempt(
         "only the runtime reads it",

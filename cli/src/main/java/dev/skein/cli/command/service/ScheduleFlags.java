@@ -9,6 +9,7 @@ import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.PrettyFields;
 import dev.skein.cli.framework.UsageException;
 import dev.skein.cli.option.ScheduleOptions;
+import dev.skein.model.service.ManualJobs;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -45,9 +46,13 @@ final class ScheduleFlags {
     }
     Instant next = HumanUnits.instant(Json.text(service, "JobStatus.NextExecution"));
     if (next == null) {
-      return "suspended";
+      return isManual(service) ? "manual" : "suspended";
     }
     return next.isAfter(now) ? "next in " + HumanUnits.words(now, next) : "next now";
+  }
+
+  private static boolean isManual(JsonElement service) {
+    return Json.text(service, "Spec.Schedule.Expression").equals(ManualJobs.EXPRESSION);
   }
 
   /// Adds a schedule's details to `sheet`.
@@ -58,7 +63,8 @@ final class ScheduleFlags {
     sheet.heading("Schedule");
     ScheduleOptions.ROWS.show(Json.object(service, "Spec"), sheet);
     String next = Json.text(service, "JobStatus.NextExecution");
-    sheet.inner("Next Run", next.isEmpty() ? "none: suspended" : next);
+    sheet.inner(
+        "Next Run", next.isEmpty() ? (isManual(service) ? "on request" : "none: suspended") : next);
     String last = Json.text(service, "JobStatus.LastExecution");
     sheet.inner("Last Run", last.isEmpty() ? "none yet" : last);
     sheet.innerIf("Timed Out", Json.text(service, "JobStatus.TimedOut.At"));

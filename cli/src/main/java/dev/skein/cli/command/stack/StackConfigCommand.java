@@ -4,6 +4,7 @@ import dev.skein.cli.compose.model.ComposeProject;
 import dev.skein.cli.compose.model.ComposeValue;
 import dev.skein.cli.compose.model.Diagnostics;
 import dev.skein.cli.compose.read.ComposeFiles;
+import dev.skein.cli.compose.read.JobSection;
 import dev.skein.cli.compose.read.ProjectPrinter;
 import dev.skein.cli.compose.read.ServiceSelection;
 import dev.skein.cli.framework.Arguments;
@@ -62,7 +63,8 @@ final class StackConfigCommand {
   private static void print(CommandContext context, Arguments arguments, ComposeProject project) {
     var sections = SECTIONS.stream().filter(arguments::is).toList();
     for (var section : sections) {
-      if (project.root().entries().get(section) instanceof ComposeValue.Mapping named) {
+      if (JobSection.separated(project.root()).entries().get(section)
+          instanceof ComposeValue.Mapping named) {
         new TreeSet<>(named.entries().keySet()).forEach(context::println);
       }
     }

@@ -72,7 +72,7 @@ final class StackExportCommand {
   }
 
   /// Only a stack that Skein's client has deployed has dependencies.
-  private static List<StackService> order(EngineClient client, String stack) throws IOException {
+  static List<StackService> order(EngineClient client, String stack) throws IOException {
     var status =
         ApiException.unless(
             Set.of(400, 404, 501),

@@ -21,11 +21,13 @@ import dev.skein.common.time.GoDuration;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.CreatedExec;
+import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.ExecInfo;
 import dev.skein.proto.v1.RunStatus;
 import dev.skein.proto.v1.TaskState;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
@@ -73,13 +75,14 @@ final class StackRunCommand {
     return Leaf.of(
             "[OPTIONS] [STACK] SERVICE [COMMAND] [ARG...]",
             "Run a one-off command in a new task with the settings and volumes of a"
-                + " service, and return its exit code.")
+                + " service, or run a job, and return its exit code.")
         .arguments(1, Integer.MAX_VALUE)
         .flags(
             StackArgument.FLAG,
             BindConflictCheck.FLAG,
             Flag.string("entrypoint", "string", "Override the image entrypoint"),
-            Flag.bool("no-deps", "Run even if dependencies are not running"),
+            Flag.bool(
+                "no-deps", "Run even if dependencies are not running, and run no other job first"),
             Flag.bool("rm", "Ignored: the task is always removed"),
             Flag.duration("timeout", "Maximum time to wait for the task to start").byDefault("10m"))
         .flags(FLAGS)
@@ -105,12 +108,12 @@ final class StackRunCommand {
   private static int run(CommandContext context, Arguments arguments, EngineClient client)
       throws IOException {
     var target = StackArgument.of(context, arguments);
+    var name = ConvertedStack.serviceName(target.stack(), target.service());
     var request =
         CreateRunRequest.newBuilder()
-            .setService(ConvertedStack.serviceName(target.stack(), target.service()))
+            .setService(name)
             .setNoDeps(arguments.is("no-deps"))
             .setReplacesEntrypoint(arguments.has("entrypoint"));
-    var tty = hasTerminal(context, arguments);
     request
         .getOverridesBuilder()
         .addAllCommand(ShortForms.words(arguments.text("entrypoint", "")))
@@ -118,48 +121,99 @@ final class StackRunCommand {
         .addAllEnv(ExecCommand.variables(context, arguments))
         .setUser(arguments.text("user", ""))
         .setDir(arguments.text("workdir", ""))
-        .setTty(tty)
+        .setTty(hasTerminal(context, arguments))
         .setOpenStdin(hasInput(arguments));
-    if (target.stack().equals(target.project())
-        || arguments.has("compose-file")
-        || arguments.has("file")) {
-      request.setProject(project(context, arguments, client, target));
+    var binds = new BindConflictCheck(context, arguments, client, target.stack());
+    var hasProject =
+        target.stack().equals(target.project())
+            || arguments.has("compose-file")
+            || arguments.has("file");
+    var conversion = hasProject ? convert(context, arguments, binds, target) : null;
+    var jobs =
+        request.getNoDeps()
+            ? List.<Dependency>of()
+            : (conversion == null
+                    ? JobPrerequisites.deployed(client, target.stack(), name)
+                    : new JobPrerequisites(conversion.content().getServicesList()))
+                .of(name);
+    var runs = new ArrayList<CreateRunRequest.Builder>();
+    jobs.forEach(job -> runs.add(CreateRunRequest.newBuilder().setService(job.getService())));
+    runs.add(request);
+    if (conversion != null) {
+      var names = runs.stream().map(CreateRunRequest.Builder::getService).toList();
+      var project = project(context, arguments, client, binds, conversion, target.stack(), names);
+      runs.forEach(each -> each.setProject(project));
     }
-    var path = StackLookup.query(target.stack(), "run").toString();
     context.interrupts().arm();
-    var run = client.post(path, request.build(), RunStatus.getDefaultInstance());
+    for (var i = 0; i < jobs.size(); i++) {
+      var job = jobs.get(i);
+      context.printError("Running " + job.getService() + " first.");
+      context.err().flush();
+      var code = runOnce(context, arguments, client, target.stack(), runs.get(i).build());
+      if (code != 0 && !job.getOptional()) {
+        context.printError(
+            "%s has exited with code %d, so %s is not run."
+                .formatted(job.getService(), code, name));
+        return code;
+      }
+    }
+    return runOnce(context, arguments, client, target.stack(), request.build());
+  }
+
+  private static int runOnce(
+      CommandContext context,
+      Arguments arguments,
+      EngineClient client,
+      String stack,
+      CreateRunRequest request)
+      throws IOException {
+    var path = StackLookup.query(stack, "run").toString();
+    var run = client.post(path, request, RunStatus.getDefaultInstance());
     run.getWarningsList().forEach(context::warn);
     try {
-      return new StackRunCommand(context, arguments, client, run).carryOut(tty);
+      var overrides = request.getOverrides();
+      return new StackRunCommand(context, arguments, client, run)
+          .carryOut(overrides.getTty(), overrides.getOpenStdin());
     } finally {
       client.deleteIfPresent("/services/" + run.getId());
     }
   }
 
-  /// The project with the service's images in the cluster, and without the steps of `pre_start`.
-  private static DeployStackRequest.Builder project(
-      CommandContext context, Arguments arguments, EngineClient client, StackArgument target)
+  private static ConvertedStack convert(
+      CommandContext context, Arguments arguments, BindConflictCheck binds, StackArgument target)
       throws IOException {
     var problems = new Diagnostics();
     var options =
         ComposeFlags.options(context, arguments, target.stack(), List.of(target.service()));
     var project = ComposeFiles.load(options, problems);
-    var binds = new BindConflictCheck(context, arguments, client, target.stack());
     var conversion = project == null ? null : binds.convert(project, problems);
     if (conversion == null || !problems.errors().isEmpty()) {
       ComposeFlags.report(context, problems);
     }
-    var name = ConvertedStack.serviceName(target.stack(), target.service());
-    var hooks = Objects.requireNonNull(conversion).withHooks(name);
+    return Objects.requireNonNull(conversion);
+  }
+
+  /// The project with the images of these services in the cluster. None of them depends on its
+  /// steps of `pre_start` or on the others, which need not be deployed.
+  private static DeployStackRequest.Builder project(
+      CommandContext context,
+      Arguments arguments,
+      EngineClient client,
+      BindConflictCheck binds,
+      ConvertedStack conversion,
+      String stack,
+      List<String> names)
+      throws IOException {
+    var dropped = names.stream().flatMap(name -> conversion.withHooks(name).stream()).toList();
     var request =
         DeployStackRequest.newBuilder()
-            .setName(target.stack())
+            .setName(stack)
             .setContent(conversion.content())
-            .addOnly(name);
+            .addAllOnly(names);
     for (var service : request.getContentBuilder().getServicesBuilderList()) {
       var others =
           service.getDependsOnList().stream()
-              .filter(each -> !hooks.contains(each.getService()))
+              .filter(each -> !dropped.contains(each.getService()))
               .toList();
       service.clearDependsOn().addAllDependsOn(others);
     }
@@ -172,11 +226,11 @@ final class StackRunCommand {
     return published;
   }
 
-  private int carryOut(boolean tty) throws IOException {
+  private int carryOut(boolean tty, boolean input) throws IOException {
     long timeout = arguments.number("timeout", TIMEOUT_NANOS);
     await(() -> hasReached(TaskState.TASK_STATE_READY), timeout, "a node to prepare the task");
     try (var connection = context.client()) {
-      var output = run.getAttachable() && !hasEnded() ? attach(connection, tty) : null;
+      var output = run.getAttachable() && !hasEnded() ? attach(connection, tty, input) : null;
       renew(true);
       await(() -> hasReached(TaskState.TASK_STATE_RUNNING), timeout, "the task to start");
       if (!run.getStatus().hasContainerStatus()) {
@@ -208,8 +262,8 @@ final class StackRunCommand {
   /// Connects to the task before it starts, so that no output is missed.
   ///
   /// @return carries the streams, and tells whether they were complete
-  private Callable<Boolean> attach(EngineClient connection, boolean tty) throws IOException {
-    var input = hasInput(arguments);
+  private Callable<Boolean> attach(EngineClient connection, boolean tty, boolean input)
+      throws IOException {
     var create = RequestTarget.of("/skein/v1/runs", run.getId()).path("/attach");
     create.with("tty", Boolean.toString(tty)).with("stdin", Boolean.toString(input));
     var exec = "/exec/" + client.post(create, null, CreatedExec.getDefaultInstance()).getId();

@@ -35,6 +35,9 @@ final class ComposeContainers {
   /// container of theirs. Only Compose's own containers have this one.
   private static final String CONFIG_HASH = "com.docker.compose.config-hash";
 
+  /// Docker Engine puts it on the container of a job's run.
+  private static final String JOB_ID = "com.docker.job.id";
+
   private static final String SECRETS = "/run/secrets/";
   private static final String COMPLETED = "service_completed_successfully";
 
@@ -102,8 +105,37 @@ final class ComposeContainers {
                   .thenComparing(it -> "%9s".formatted(label(it, "container-number"))));
       service(each.getKey(), each.getValue());
     }
+    reportJobs();
     orders();
     return stack;
+  }
+
+  /// Docker keeps a job's schedule outside its containers, and would go on running the job there.
+  private void reportJobs() {
+    var scheduled = new TreeSet<String>();
+    containers.forEach((key, all) -> {
+      if (all.stream().anyMatch(it -> Json.object(it, "Config.Labels").has(JOB_ID))) {
+        scheduled.add(key);
+      }
+    });
+    Json.object(project, "jobs")
+        .asMap()
+        .forEach((key, job) -> {
+          if (!Json.array(job, "triggers.schedule").isEmpty()) {
+            scheduled.add(key);
+          } else if (!scheduled.contains(key)) {
+            stack.notes.add(
+                "the manual job %s is not imported: copy it from the project's jobs to the new file"
+                    .formatted(key));
+          }
+        });
+    for (var key : scheduled) {
+      stack.refusals.add(
+          ("%s is a job, whose triggers can't be imported: take it out of the project's file, run"
+                  + " \"docker compose down\" (without -v) and \"docker compose up -d\", import"
+                  + " the project, and add the job to the new file")
+              .formatted(key));
+    }
   }
 
   private void service(String key, List<JsonObject> all) throws IOException {

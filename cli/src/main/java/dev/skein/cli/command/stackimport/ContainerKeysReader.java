@@ -6,6 +6,7 @@ import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.cli.format.Json;
 import dev.skein.cli.option.ContainerOptionTypes;
+import dev.skein.cli.option.UmaskOption;
 import dev.skein.common.text.Quantity;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -92,6 +93,7 @@ final class ContainerKeysReader {
     labels.entrySet().removeAll(image.pairs("Labels").entrySet());
     labels.keySet().removeIf(key -> key.startsWith("com.docker.compose."));
     service.put("labels", labels);
+    service.put("umask", host.has("Umask") ? UmaskOption.format(host.number("Umask")) : "");
     ofHost();
     return service;
   }

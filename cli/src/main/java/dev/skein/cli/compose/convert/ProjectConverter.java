@@ -1,6 +1,7 @@
 package dev.skein.cli.compose.convert;
 
 import dev.skein.cli.compose.model.ComposeKey;
+import dev.skein.cli.compose.model.ComposeProject;
 import dev.skein.cli.option.ContainerOptionTypes;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.model.service.RuntimeKind;
@@ -53,7 +54,9 @@ final class ProjectConverter {
   ConvertedStack convert() {
     UnmappedKeys.report(root);
     var specs = new LinkedHashMap<String, ServiceSpec.Builder>();
-    root.get("services").entries().forEach(service -> specs.put(service.name(), spec(service)));
+    root.get("services")
+        .entries()
+        .forEach(service -> specs.put(service.name(), spec(service, true)));
     links.addOwners(specs);
     links.addAliases(specs);
     var content = StackContent.newBuilder();
@@ -61,7 +64,9 @@ final class ProjectConverter {
     var periods = new HashMap<String, Duration>();
     specs.forEach((key, spec) -> {
       var service = root.get("services").get(key);
+      var hooks = service.get("pre_start").items().iterator();
       for (var each : withHooks(service, spec.build())) {
+        var pulled = hooks.hasNext() ? pullSettings(service, hooks.next()) : service;
         if (!names.add(each.getSpec().getName())) {
           service.error("two services would be named " + each.getSpec().getName() + ": rename one");
         }
@@ -69,8 +74,8 @@ final class ProjectConverter {
         if (!service.hasErrors()) {
           OfflineSpecCheck.problem(each.getSpec()).ifPresent(service::error);
         }
-        content.addServices(images.withPullPolicy(service, each));
-        StackBuilds.pullPeriod(service)
+        content.addServices(images.withPullPolicy(pulled, each));
+        StackBuilds.pullPeriod(pulled)
             .ifPresent(period -> periods.put(each.getSpec().getName(), period));
       }
     });
@@ -84,7 +89,8 @@ final class ProjectConverter {
     return new ConvertedStack(content.build(), images.builds(), binds.binds(), periods);
   }
 
-  private ServiceSpec.Builder spec(ComposeKey service) {
+  /// @param isNamed whether its networks know it by its key
+  private ServiceSpec.Builder spec(ComposeKey service, boolean isNamed) {
     var runtime = SkeinKeys.runtime(service);
     var image = images.written(service);
     if (image.isEmpty() && !runtime.hasImage()) {
@@ -125,15 +131,22 @@ final class ProjectConverter {
     if (runtime != RuntimeKind.DEFAULT) {
       spec.getTaskTemplateBuilder().setRuntime(runtime.id());
     }
-    var job = links.isAwaited(service) || service.get(SkeinKeys.KEY).get("schedule").isSet();
+    var job =
+        JobTriggers.isJob(service)
+            || links.isAwaited(service)
+            || service.get(SkeinKeys.KEY).get("schedule").isSet();
     DeployKeys.map(service, job, spec);
-    networks.map(service, spec);
+    networks.map(service, isNamed, spec);
     mounts.map(service, spec);
     if (runtime == RuntimeKind.VM) {
       new VmKeys(mounts).map(service, spec);
     }
     new VmKeys(mounts).mapRoot(service.get(SkeinKeys.KEY), spec.getTaskTemplateBuilder());
     SkeinKeys.map(service, spec);
+    if (JobTriggers.isJob(service)) {
+      JobTriggers.map(service, spec);
+    }
+    JobTriggers.checkDependencies(service, root.get("services"));
     spec.addAllRoutes(RouteKeys.map(service, secrets));
     var own = composeOnly(service);
     return own.isEmpty() ? spec : spec.putLabels(ComposeOnlyFields.LABEL, String.join(":", own));
@@ -162,7 +175,12 @@ final class ProjectConverter {
     var before = new ArrayList<>(dependencies);
     for (var hook : service.get("pre_start").items()) {
       hook.spend(spec.getSerializedSize());
-      var job = hook(hook, spec, spec.getName() + ConvertedStack.HOOK + (all.size() + 1));
+      var job =
+          hook(
+              inherited(service, hook),
+              hook,
+              spec,
+              spec.getName() + ConvertedStack.HOOK + (all.size() + 1));
       all.add(StackService.newBuilder().setSpec(job).addAllDependsOn(before).build());
       before = new ArrayList<>(dependencies);
       before.add(
@@ -175,33 +193,33 @@ final class ProjectConverter {
     return all;
   }
 
-  /// A step has the service's files, variables and networks, but none of its names, labels or
-  /// ports.
-  private ServiceSpec hook(ComposeKey hook, ServiceSpec service, String name) {
-    var task = service.getTaskTemplate().toBuilder().clearRestartPolicy();
+  /// A step with all that it inherits, under the key of its service.
+  private static ComposeKey inherited(ComposeKey service, ComposeKey hook) {
+    return service.withValue(hook.get(ComposeProject.INHERITED).value());
+  }
+
+  private static ComposeKey pullSettings(ComposeKey service, ComposeKey hook) {
+    return hook.has("pull_policy") || hook.has("pull_refresh_after")
+        ? inherited(service, hook)
+        : service;
+  }
+
+  /// A step runs the task that its keys describe, once and without a health check.
+  ///
+  /// @param hook see [#inherited]
+  /// @param own the step as it is written
+  private ServiceSpec hook(ComposeKey hook, ComposeKey own, ServiceSpec service, String name) {
+    var converted = spec(hook, false);
+    var task = converted.getTaskTemplateBuilder().clearRestartPolicy();
     task.getRestartPolicyBuilder().setCondition(RestartCondition.RESTART_CONDITION_NONE);
-    task.getNetworksBuilderList()
-        .forEach(network -> network.clearAliases().clearIpv4Address().clearIpv6Address());
-    var container = task.getContainerSpecBuilder();
-    var written =
-        hook.get("image").textOr(service.getLabelsOrDefault(ConvertedStack.IMAGE_LABEL, ""));
-    var image = images.resolve(written);
-    var environment = ContainerOptionTypes.environment(hook.get("environment"));
-    SecretVariables.removeOverridden(container, environment);
-    container
-        .setUser(
-            hook.get("user").textOr(image.equals(container.getImage()) ? container.getUser() : ""))
-        .setImage(image)
-        .setDir(hook.get("working_dir").textOr(container.getDir()))
-        .setPrivileged(hook.get("privileged").isTrue())
-        .clearCommand()
-        .clearArgs()
-        .addAllArgs(hook.get("command").texts())
-        .addAllEnv(environment)
-        .clearHostname()
-        .clearLabels()
-        .putAllLabels(namespace.labels(Map.of()))
-        .setHealthcheck(Healthcheck.newBuilder().addTest("NONE"));
+    var container =
+        task.getContainerSpecBuilder()
+            .setHealthcheck(Healthcheck.newBuilder().addTest("NONE"))
+            .setIpcShareable(service.getTaskTemplate().getContainerSpec().getIpcShareable());
+    links.setOwners(hook, container);
+    SecretVariables.removeOverridden(
+        container, ContainerOptionTypes.environment(own.get("environment")));
+    var written = converted.getLabelsOrDefault(ConvertedStack.IMAGE_LABEL, "");
     var mode = ServiceMode.newBuilder();
     if (hook.get("per_replica").isTrue()) {
       // Replicas may come to any node that the constraints allow.
@@ -215,7 +233,7 @@ final class ProjectConverter {
         .putAllLabels(namespace.labels(Map.of(ConvertedStack.IMAGE_LABEL, written)))
         .setTaskTemplate(task)
         .setMode(mode)
-        .putAllShippedFrom(service.getShippedFromMap())
+        .putAllShippedFrom(converted.getShippedFromMap())
         .build();
   }
 }

@@ -27,6 +27,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Gives relative binds a meaning on other machines: their content travels as images.
@@ -66,9 +67,11 @@ final class RelativeBinds {
     layout = new BindLayout(namespace, all, written, cluster);
   }
 
-  /// The relative binds of all services.
+  /// The relative binds of all services, and of their steps.
   static List<ComposeKey> of(ComposeKey root) {
     return root.get("services").entries().stream()
+        .flatMap(
+            service -> Stream.concat(Stream.of(service), service.get("pre_start").items().stream()))
         .flatMap(service -> service.get("volumes").items().stream())
         .filter(volume -> volume.has(ComposeProject.RELATIVE))
         .toList();

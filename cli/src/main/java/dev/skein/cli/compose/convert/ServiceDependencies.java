@@ -85,18 +85,26 @@ final class ServiceDependencies {
   /// @param specs by the services' keys
   void addOwners(Map<String, ServiceSpec.Builder> specs) {
     for (var service : services.entries()) {
-      if (NAMESPACES.stream().map(service::get).noneMatch(ServiceDependencies::isShared)) {
-        continue;
-      }
-      container(specs, service.name())
+      setOwners(service, container(specs, service.name()));
+      shareIpc(service, specs);
+      service.get("pre_start").items().forEach(step -> shareIpc(step, specs));
+    }
+  }
+
+  void setOwners(ComposeKey service, ContainerSpec.Builder container) {
+    if (NAMESPACES.stream().map(service::get).anyMatch(ServiceDependencies::isShared)) {
+      container
           .getNamespaceOwnersBuilder()
           .setNetwork(ownerName(service.get("network_mode")))
           .setPid(ownerName(service.get("pid")))
           .setIpc(ownerName(service.get("ipc")));
-      var ipc = owner(service.get("ipc"));
-      if (!ipc.isEmpty()) {
-        container(specs, ipc).setIpcShareable(true);
-      }
+    }
+  }
+
+  private void shareIpc(ComposeKey joiner, Map<String, ServiceSpec.Builder> specs) {
+    var owner = owner(joiner.get("ipc"));
+    if (!owner.isEmpty()) {
+      container(specs, owner).setIpcShareable(true);
     }
   }
 
@@ -126,8 +134,23 @@ final class ServiceDependencies {
       for (var link : service.get("links").items()) {
         var parts = link.text().split(":", 2);
         addAlias(link, parts[parts.length - 1], parts[0], specs);
+        if (parts[parts.length - 1].equals(parts[0]) && hidesItsName(parts[0], service)) {
+          link.error(
+              "%1$s has use_service_name_alias: false, and a name holds in the whole network: write %1$s:ALIAS"
+                  .formatted(parts[0]));
+        }
       }
     }
+  }
+
+  /// Whether a service has its name in none of the networks that it shares with a client.
+  private boolean hidesItsName(String key, ComposeKey client) {
+    var shared =
+        services.get(key).get("networks").entries().stream()
+            .filter(network -> client.get("networks").has(network.name()))
+            .toList();
+    return !shared.isEmpty()
+        && shared.stream().allMatch(network -> network.get(StackNetworks.OWN_ALIAS).isFalse());
   }
 
   private static void addAlias(

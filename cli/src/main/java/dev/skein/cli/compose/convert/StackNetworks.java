@@ -24,6 +24,8 @@ import java.util.TreeMap;
 
 /// Maps the networks of a project, and how services join them and publish ports.
 final class StackNetworks {
+  static final String OWN_ALIAS = "use_service_name_alias";
+
   private static final String DEFAULT = "default";
   private static final String MAC = "mac_address";
   private static final String NO_LAN =
@@ -53,7 +55,8 @@ final class StackNetworks {
     return used.values();
   }
 
-  void map(ComposeKey service, ServiceSpec.Builder spec) {
+  /// @param isNamed false for a step of `pre_start`, which must not get its service's traffic
+  void map(ComposeKey service, boolean isNamed, ServiceSpec.Builder spec) {
     if (ServiceDependencies.isShared(service.get("network_mode"))) {
       join(service, spec);
       return;
@@ -75,7 +78,7 @@ final class StackNetworks {
       attachment
           .addAllAliases(own.get("aliases").texts())
           .putAllDriverOpts(own.get("driver_opts").pairs());
-      if (!Networks.isLocal(name)) {
+      if (!Networks.isLocal(name) && isNamed && !own.get(OWN_ALIAS).isFalse()) {
         attachment.addAliases(service.name());
       }
       attachment

@@ -141,8 +141,10 @@ final class UnmappedKeys {
       }
       for (var entry : item.entries()) {
         var key = (path.isEmpty() ? "" : path + ".") + (NAMED.contains(path) ? "*" : entry.name());
+        // A step of pre_start has the keys of a service.
+        key = key.replace(SERVICE + "pre_start.", SERVICE);
         // Extensions hold anything, often the anchors that services merge.
-        var isExtension = !NAMED.contains(path) && entry.name().startsWith("x-");
+        var isExtension = !NAMED.contains(path) && entry.name().matches("(?s)(x-|#).*");
         if (!isExtension && !entry.items().isEmpty() && !applyRule(entry, key)) {
           walk(entry, key);
         }

@@ -1,5 +1,6 @@
 package dev.skein.cli.compose.export;
 
+import dev.skein.cli.compose.convert.ConvertedStack;
 import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.compose.model.YamlMapping;
 import dev.skein.cli.value.PortOption;
@@ -18,6 +19,7 @@ final class NetworkFields {
   /// @param own the service's `x-skein`
   static void map(
       String key,
+      boolean isStep,
       UnreadFields spec,
       YamlMapping service,
       YamlMapping own,
@@ -46,10 +48,16 @@ final class NetworkFields {
         return;
       }
       var aliases = attachment.texts("Aliases");
-      exact &= aliases.reversed().remove(key) || Networks.isLocal(name);
+      var isNamed = isStep || aliases.reversed().remove(key) || Networks.isLocal(name);
+      var settings = new YamlMapping();
+      if (!isNamed && spec.at("Labels").has(ConvertedStack.IMAGE_LABEL)) {
+        settings.set("use_service_name_alias", false);
+      } else {
+        exact &= isNamed;
+      }
       networks.set(
           declared.network(network),
-          new YamlMapping()
+          settings
               .put("aliases", aliases)
               .put("ipv4_address", attachment.take("IPv4Address"))
               .put("ipv6_address", attachment.take("IPv6Address"))

@@ -43,7 +43,7 @@ public final class StackExporter {
           """
           image entrypoint command environment hostname working_dir user group_add stop_signal
           stop_grace_period init tty stdin_open read_only privileged pid shm_size oom_score_adj
-          sysctls dns dns_search dns_opt extra_hosts cap_add cap_drop security_opt ulimits devices
+          umask sysctls dns dns_search dns_opt extra_hosts cap_add cap_drop security_opt ulimits devices
           * healthcheck
           """);
 
@@ -111,11 +111,12 @@ public final class StackExporter {
     for (var each : keys.entrySet()) {
       var name = each.getKey();
       var spec = requireNonNull(specs.get(name));
-      var hooks =
-          steps.getOrDefault(name, Map.of()).values().stream()
-              .map(step -> ContainerFields.step(step, spec))
-              .toList();
-      var service = service(each.getValue(), spec).put("pre_start", hooks);
+      var service = service(each.getValue(), spec, false);
+      var hooks = new ArrayList<YamlMapping>();
+      for (var step : steps.getOrDefault(name, Map.of()).values()) {
+        hooks.add(StepFields.step(service(each.getValue(), step, true), service));
+      }
+      service.put("pre_start", hooks);
       for (var known : order) {
         if (known.getSpec().getName().equals(name)) {
           service.put("depends_on", dependencies(known.getDependsOnList()));
@@ -142,11 +143,13 @@ public final class StackExporter {
           "a project can't be named %1$s: deploy it with `skein stack deploy %1$s`"
               .formatted(stack));
     }
-    declared.addTo(file.set("services", services));
+    var jobs = JobFields.take(services);
+    declared.addTo(file.set("services", services).put("jobs", jobs));
     return file;
   }
 
-  /// Removes the jobs of `pre_start` from the services. They have no alias of their own.
+  /// Removes the jobs of `pre_start` from the services. Unlike a service, they lack their key as an
+  /// alias.
   private Map<String, Map<Integer, UnreadFields>> takeSteps() {
     var steps = new TreeMap<String, Map<Integer, UnreadFields>>();
     for (var each : new TreeMap<>(specs).entrySet()) {
@@ -155,7 +158,7 @@ public final class StackExporter {
       if (name.matches()
           && specs.containsKey(name.group(1))
           && (mode.has("ReplicatedJob") || mode.has("GlobalJob"))
-          && aliases(each.getValue()).isEmpty()) {
+          && !aliases(each.getValue()).contains(declared.shortName(each.getKey()))) {
         steps
             .computeIfAbsent(name.group(1), _ -> new TreeMap<>())
             .put(Integer.valueOf(name.group(2)), each.getValue());
@@ -184,7 +187,7 @@ public final class StackExporter {
         .orElse(declared.shortName(name));
   }
 
-  private YamlMapping service(String key, UnreadFields spec) throws IOException {
+  private YamlMapping service(String key, UnreadFields spec, boolean isStep) throws IOException {
     var task = spec.at("TaskTemplate");
     var container = task.at("ContainerSpec");
     var service = options(spec);
@@ -219,7 +222,7 @@ public final class StackExporter {
     var test = ContainerFields.healthTest(container.at("Healthcheck"), own);
     service.put("healthcheck", test.putAll(service.remove("healthcheck")));
     service = sorted(service, CONTAINER_KEYS).put("labels", declared.labels(container));
-    NetworkFields.map(key, spec, service, own, declared);
+    NetworkFields.map(key, isStep, spec, service, own, declared);
     var owners = container.at("NamespaceOwners");
     for (var field : List.of("Network", "PID", "IPC")) {
       var owner = owners.text(field);

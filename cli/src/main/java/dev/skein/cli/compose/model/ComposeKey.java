@@ -74,8 +74,16 @@ public final class ComposeKey {
 
   public ComposeKey get(String key) {
     var child = mapping().getOrDefault(key, new ComposeValue.Empty(place()));
-    return new ComposeKey(
-        project, problems, warned, path.isEmpty() ? key : path + "." + key, key, child);
+    var below = path.isEmpty() ? key : path + "." + key;
+    if (path.equals("services")) {
+      below = ComposeProject.pathOf(key, child);
+    }
+    return new ComposeKey(project, problems, warned, below, key, child);
+  }
+
+  /// Returns this key with another value. A problem that both values have is reported once.
+  public ComposeKey withValue(ComposeValue other) {
+    return new ComposeKey(project, problems, warned, path, name, other);
   }
 
   /// Returns the key at a path such as `deploy.mode`.

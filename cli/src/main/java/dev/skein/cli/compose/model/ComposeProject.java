@@ -3,6 +3,7 @@ package dev.skein.cli.compose.model;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// A Compose project whose files are merged, whose variables are replaced, and whose values have
 /// the right types.
@@ -24,6 +25,25 @@ public record ComposeProject(
     boolean stackFile) {
   /// The key that marks a service's bind whose source was written as a relative path.
   public static final String RELATIVE = "#relative";
+
+  /// The key that marks a job. In [#root], jobs are among the services.
+  public static final String TRIGGERS = "triggers";
+
+  /// The key under which a step of `pre_start` has its settings together with those that it
+  /// inherits, in the shape of a service.
+  public static final String INHERITED = "#inherited";
+
+  /// The key under which a step of `pre_start` lists the paths that have `!reset` or `!override`.
+  public static final String NOT_INHERITED = "x-not-inherited";
+
+  public static boolean isJob(@Nullable ComposeValue service) {
+    return service instanceof ComposeValue.Mapping keys && keys.entries().containsKey(TRIGGERS);
+  }
+
+  /// The path that a service or a job has in the files.
+  public static String pathOf(String name, @Nullable ComposeValue service) {
+    return (isJob(service) ? "jobs." : "services.") + name;
+  }
 
   /// The file that a value names. Whatever converts a project gets its files from here.
   ///

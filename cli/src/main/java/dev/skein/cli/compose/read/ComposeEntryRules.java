@@ -34,10 +34,35 @@ record ComposeEntryRules(LoadContext reading, Path directory, Map<String, String
                 + (other.name().equals("deploy") ? "\"deploy:\"" : "a service");
       }
     }
+    var misplaced = misplaced(name, type);
+    if (misplaced != null) {
+      reading.error(place, key, misplaced);
+      return;
+    }
     if (name.indexOf('\u00a0') >= 0) {
       advice = "replace its no-break spaces";
     }
     reading.error(place, key, "unknown key: " + advice);
+  }
+
+  /// The advice for a key that another kind of container has; null for any other key.
+  private static @Nullable String misplaced(String name, SchemaType type) {
+    var isOfServices = ComposeSchema.SERVICE.fields().containsKey(name);
+    return switch (type.name()) {
+      case "service" ->
+          name.equals("triggers") ? "only a job has it: move the service below \"jobs:\"" : null;
+      case "job" -> {
+        if (name.equals("schedule") || name.equals("manual")) {
+          yield "it belongs below \"triggers:\"";
+        }
+        yield isOfServices
+            ? "only a service has it: remove it, or write a service with x-skein.schedule"
+            : null;
+      }
+      case "starter" ->
+          isOfServices ? "a step of pre_start can't have it: write it under the service" : null;
+      default -> null;
+    };
   }
 
   /// Applies the rules that concern several keys of a record.

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 
 /// The keys of the Compose Specification, with the types of their long forms.
 final class ComposeSchema {
@@ -57,8 +58,7 @@ final class ComposeSchema {
       deploy: mode replicas+:count labels:pairs update_config+:update rollback_config+:update
         resources:resources restart_policy+:restart placement:placement endpoint_mode
       hook: command!+:command user privileged:boolean working_dir environment:variables
-      starter: command+:command image user privileged:boolean working_dir environment:variables
-        per_replica:boolean
+      starter: per_replica:boolean
       watch: path!:path action!:rebuild|sync|restart|sync+restart|sync+exec target exec:hook
         include:texts ignore:texts initial_sync:boolean
       develop: watch:[watch]
@@ -73,6 +73,7 @@ final class ComposeSchema {
       uses = {use}
       attachment: aliases:set driver_opts:options gw_priority:integer interface_name ipv4_address
         ipv6_address link_local_ips:set mac_address priority:integer
+        use_service_name_alias+:boolean
       attachments = {attachment}
       port: name mode=ingress host_ip target!:count published protocol=tcp app_protocol
       provider: type! options:{texts}
@@ -83,6 +84,8 @@ final class ComposeSchema {
       image: subpath
       mount: type!:bind|volume|tmpfs|cluster|npipe|image source target! read_only:boolean
         consistency bind+:bind volume+:copy tmpfs+:tmpfs image+:image
+      schedule: cron! timezone concurrency:forbid|queue missed_fires:one|skip
+      triggers: manual+:boolean schedule+:[schedule]
       service: profiles:set annotations:pairs attach+:boolean build+:build develop+:develop
         blkio_config+:blkio cap_add:set cap_drop:set cgroup_parent cgroup:host|private
         cpu_count:count cpu_percent:number cpu_period:count cpu_quota:integer cpu_rt_period:any
@@ -98,9 +101,10 @@ final class ComposeSchema {
         platform ports:[port] privileged:boolean pull_policy pull_refresh_after read_only:boolean
         restart runtime scale+:count secrets:secrets security_opt:set shm_size:bytes
         stdin_open:boolean stop_grace_period+:duration stop_signal storage_opt:options
-        sysctls:pairs tmpfs:texts tty:boolean ulimits:{ulimit} use_api_socket:boolean user
+        sysctls:pairs tmpfs:texts tty:boolean ulimits:{ulimit} umask use_api_socket:boolean user
         userns_mode uts volumes:[mount] volumes_from:[text] working_dir pre_start:[starter]
         post_start:[hook] pre_stop:[hook]
+      job: triggers:triggers
       external: name
       pool: subnet gateway ip_range aux_addresses:options
       ipam: driver config:[pool] options:options
@@ -112,14 +116,31 @@ final class ComposeSchema {
       config: name file:path environment content+ external:external labels:pairs template_driver
       model: name model! context_size:count runtime_flags:[text]
       include: path!:paths env_file:paths project_directory:path
-      file: version name include:[include] services+:{service} networks:{network}
-        volumes:{volume} secrets:{secret} configs:{config} models:{model}
+      file: version name include:[include] services+:{service} jobs:{job}
+        networks:{network} volumes:{volume} secrets:{secret} configs:{config} models:{model}
       """;
+
+  /// The keys of a service that neither a job nor a step of `pre_start` has.
+  private static final Set<String> SERVICE_ONLY =
+      Set.of(
+          """
+          attach container_name deploy develop external_links links post_start pre_start pre_stop \
+          provider restart scale\
+          """
+              .split(" "));
+
+  /// The keys of services and jobs that a step of `pre_start` lacks.
+  private static final Set<String> WORKLOAD_ONLY =
+      Set.of(
+          "build depends_on expose extends healthcheck ports profiles stdin_open tty".split(" "));
 
   /// The type of a whole file.
   static final SchemaType FILE = parse();
 
   static final SchemaType SERVICE = FILE.child("services").item();
+
+  /// A step of `pre_start`.
+  static final SchemaType STEP = SERVICE.child("pre_start").item();
 
   private ComposeSchema() {}
 
@@ -148,6 +169,19 @@ final class ComposeSchema {
       }
       named.put(name, new SchemaType(name, Kind.RECORD, null, fields));
     }
+    var job = type("job", named).fields();
+    var step = type("starter", named).fields();
+    type("service", named)
+        .fields()
+        .forEach((key, field) -> {
+          if (!SERVICE_ONLY.contains(key)) {
+            job.put(key, field);
+            if (!WORKLOAD_ONLY.contains(key)) {
+              // In a step, false and 0 replace what it would inherit.
+              step.put(key, new Field(field.type(), false, true, ""));
+            }
+          }
+        });
     return type("file", named);
   }
 

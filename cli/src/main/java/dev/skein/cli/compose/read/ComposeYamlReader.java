@@ -36,7 +36,7 @@ final class ComposeYamlReader {
   private static final Pattern NAME = Pattern.compile("[a-zA-Z0-9._-]+");
 
   /// The maps of a project's named things.
-  private static final Set<String> NAMED = Set.of("service", "volume", "secret", "config");
+  private static final Set<String> NAMED = Set.of("service", "job", "volume", "secret", "config");
 
   /// `extra_hosts` as a mapping.
   private static final SchemaType ADDRESSES =
@@ -299,7 +299,7 @@ final class ComposeYamlReader {
       name = "cgroup";
     }
     var isRecord = type.kind() == Kind.RECORD;
-    var isService = type.name().equals("service");
+    var isService = type.name().equals("service") || type.name().equals("job");
     if (isRecord && SkeinExtension.resembles(name) && !(isService && name.equals("x-skein"))) {
       // At the top level it may hold an anchor, whose aliases have the value already.
       if (!type.name().equals("file") || node.getAnchor().isEmpty()) {

@@ -6,6 +6,7 @@ import static dev.skein.cli.compose.read.ValueAccess.items;
 import static dev.skein.cli.compose.read.ValueAccess.text;
 import static dev.skein.cli.compose.read.ValueAccess.texts;
 
+import dev.skein.cli.compose.model.ComposeProject;
 import dev.skein.cli.compose.model.ComposeValue;
 import dev.skein.cli.compose.model.ComposeValue.Mapping;
 import dev.skein.cli.compose.model.ComposeValue.Scalar;
@@ -54,9 +55,12 @@ final class ConsistencyCheck {
       context.stackFile();
     }
     for (var entry : services.entrySet()) {
-      var key = "services." + entry.getKey();
+      var key = ComposeProject.pathOf(entry.getKey(), entry.getValue());
       checkService(entry.getValue(), key);
       checkReferences(entry.getValue(), key);
+      for (var step : items(child(entry.getValue(), "pre_start"))) {
+        checkReferences(step, key + ".pre_start");
+      }
       checkDependencies(entry.getValue(), key + ".depends_on");
     }
     checkCircles();
@@ -194,7 +198,7 @@ final class ConsistencyCheck {
           var circle = names.subList(names.indexOf(next.getKey()), names.size());
           report(
               next.getValue(),
-              "services." + last.getKey() + ".depends_on",
+              ComposeProject.pathOf(last.getKey(), services.get(last.getKey())) + ".depends_on",
               "closes the circle " + String.join(" -> ", circle) + ": remove one dependency");
           last.getValue().remove();
         } else if (seen.add(next.getKey())) {

@@ -85,8 +85,9 @@ final class IncludeMerger {
   private final Map<String, String> variables;
   private final List<Path> including;
 
-  /// The services of the files that `extends` names.
-  private final Map<Path, SequencedMap<String, ComposeValue>> extended = new HashMap<>();
+  /// The entries of the files that `extends` names, by their top-level key.
+  private final Map<Path, Map<String, SequencedMap<String, ComposeValue>>> extended =
+      new HashMap<>();
 
   /// @param including the files whose `include` leads here
   IncludeMerger(
@@ -111,9 +112,11 @@ final class IncludeMerger {
         for (var include : items(entries(file).remove("include"))) {
           file = ValueMerger.of(context, ComposeSchema.FILE, included(include, source), file);
         }
-        var services = entries(child(file, "services"));
-        for (var name : List.copyOf(services.keySet())) {
-          extend(services, name, new ArrayList<>());
+        for (var section : List.of("services", "jobs")) {
+          var services = entries(child(file, section));
+          for (var name : List.copyOf(services.keySet())) {
+            extend(section, services, name, new ArrayList<>());
+          }
         }
         merged = ValueMerger.of(context, ComposeSchema.FILE, merged, file);
       }
@@ -195,15 +198,20 @@ final class IncludeMerger {
 
   /// Replaces a service by its merger with the service that it extends.
   ///
+  /// @param section `services` or `jobs`: an entry extends one of its own kind
   /// @param chain the `extends` that lead here
   private @Nullable ComposeValue extend(
-      SequencedMap<String, ComposeValue> services, String name, List<ComposeValue> chain) {
+      String section,
+      SequencedMap<String, ComposeValue> services,
+      String name,
+      List<ComposeValue> chain) {
     var service = services.get(name);
     var link = child(service, "extends");
     if (service == null || !(link instanceof Mapping)) {
       return service;
     }
-    var key = "services." + name + ".extends";
+    var key = section + "." + name + ".extends";
+    var type = ComposeSchema.FILE.child(section).item();
     if (chain.contains(link) || chain.size() >= CHAIN_MAX) {
       var problem = "forms a circle, or a chain of more than " + CHAIN_MAX + " services";
       context.error(link.place(), key, problem);
@@ -211,22 +219,22 @@ final class IncludeMerger {
     }
     chain.add(link);
     var file = child(link, "file");
-    var others = file == null ? services : servicesOf(file, key);
+    var others = file == null ? services : entriesOf(file, section, key);
     var wanted = text(link, "service");
     ComposeValue base = null;
     if (others != null && others.containsKey(wanted)) {
-      base = extend(others, wanted, chain);
+      base = extend(section, others, wanted, chain);
     } else if (others != null) {
       var advice = context.advice(wanted, others.keySet(), "name one under \"service\"");
       context.error(
-          link.place(), key, "there is no service " + LoadContext.quoted(wanted) + ": " + advice);
+          link.place(),
+          key,
+          "there is no " + type.name() + " " + LoadContext.quoted(wanted) + ": " + advice);
     }
     var entries = new LinkedHashMap<>(entries(service));
     if (base != null) {
       context.spend(base);
-      entries =
-          new LinkedHashMap<>(
-              entries(ValueMerger.of(context, ComposeSchema.SERVICE, base, service)));
+      entries = new LinkedHashMap<>(entries(ValueMerger.of(context, type, base, service)));
     }
     entries.remove("extends");
     var merged = new Mapping(service.place(), entries);
@@ -234,19 +242,25 @@ final class IncludeMerger {
     return merged;
   }
 
-  private @Nullable SequencedMap<String, ComposeValue> servicesOf(ComposeValue file, String key) {
+  private @Nullable SequencedMap<String, ComposeValue> entriesOf(
+      ComposeValue file, String section, String key) {
     var path = Path.of(text(file));
     var source = extended.containsKey(path) ? null : source(file, key);
     if (source != null) {
       var reader =
           new ComposeYamlReader(context, source.shown(), path.resolveSibling(""), variables);
-      var services = new LinkedHashMap<String, ComposeValue>();
+      var sections = new HashMap<String, SequencedMap<String, ComposeValue>>();
       for (var document : source.documents()) {
-        services.putAll(entries(child(reader.read(document), "services")));
+        reader
+            .read(document)
+            .entries()
+            .forEach((name, value) ->
+                sections.computeIfAbsent(name, _ -> new LinkedHashMap<>()).putAll(entries(value)));
       }
-      extended.put(path, services);
+      extended.put(path, sections);
     }
-    return extended.get(path);
+    var sections = extended.get(path);
+    return sections == null ? null : sections.getOrDefault(section, new LinkedHashMap<>());
   }
 
   /// Returns a deep copy with defaults and after each `!reset`; null if a required key is missing.
@@ -272,6 +286,9 @@ final class IncludeMerger {
       if (complete != null) {
         copy.entries().put(name, complete);
       }
+    }
+    if (type.name().equals(ComposeSchema.STEP.name())) {
+      PreStartSteps.recordTags(context, mapping, copy);
     }
     for (var entry : type.fields().entrySet()) {
       var name = entry.getKey();

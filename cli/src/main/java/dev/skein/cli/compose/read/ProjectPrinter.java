@@ -51,13 +51,13 @@ public final class ProjectPrinter {
   ///
   /// @param interpolated whether the project's variables are replaced, so that `$` needs an escape
   public static String json(ComposeProject project, boolean interpolated) {
-    var tree = new ProjectPrinter(true, interpolated).tree(project.root(), ComposeSchema.FILE);
+    var tree = new ProjectPrinter(true, interpolated).tree(project);
     return escaped(Json.writeIndented(tree)) + "\n";
   }
 
   /// As [#json], in YAML.
   public static String yaml(ComposeProject project, boolean interpolated) {
-    return yaml(new ProjectPrinter(false, interpolated).tree(project.root(), ComposeSchema.FILE));
+    return yaml(new ProjectPrinter(false, interpolated).tree(project));
   }
 
   /// A tree in YAML, with its texts as they are.
@@ -65,6 +65,10 @@ public final class ProjectPrinter {
     var out = new StringBuilder();
     write(tree, "", out);
     return out.toString();
+  }
+
+  private JsonElement tree(ComposeProject project) {
+    return tree(JobSection.separated(project.root()), ComposeSchema.FILE);
   }
 
   private JsonElement tree(ComposeValue value, SchemaType type) {
@@ -126,6 +130,8 @@ public final class ProjectPrinter {
 
   private JsonObject record(Mapping mapping, SchemaType type) {
     var object = new JsonObject();
+    // In a step, null would end the inheritance of an entrypoint.
+    var isStep = type.name().equals(ComposeSchema.STEP.name());
     for (var entry : type.fields().entrySet()) {
       var name = entry.getKey();
       var value = mapping.entries().get(name);
@@ -136,7 +142,7 @@ public final class ProjectPrinter {
       if (value != null
           && (entry.getValue().printsZero() || !isZero(value, entry.getValue().type()))) {
         object.add(name, printed);
-      } else if (json && entry.getValue().type().name().equals("command")) {
+      } else if (json && entry.getValue().type().name().equals("command") && !isStep) {
         object.add(name, JsonNull.INSTANCE);
       } else if (json && List.of("resources", "placement", "ipam").contains(name)) {
         object.add(name, new JsonObject());

@@ -42,6 +42,7 @@ final class ProjectResolver {
   Mapping finish(String name, List<String> profiles) {
     root.entries().remove("version");
     put(root, "name", name);
+    JobSection.moveToServices(context, root, services);
     if (services.isEmpty() && context.errors() == 0 && root.entries().size() == 1) {
       context.error(root.place(), "", "is empty: write \"services:\" and a service below it");
     }
@@ -51,11 +52,15 @@ final class ProjectResolver {
     context.inactive.addAll(inactive);
     var checked = !context.options.skipInterpolation();
     for (var entry : services.entrySet()) {
-      var key = "services." + entry.getKey();
+      var key = ComposeProject.pathOf(entry.getKey(), entry.getValue());
       addImplied(entry.getValue());
-      if (checked) {
-        readFiles(entry.getValue(), key, "env_file", "environment");
-        readFiles(entry.getValue(), key, "label_file", "labels");
+      for (var container : PreStartSteps.withSteps(entry.getValue())) {
+        addImpliedToContainer(container);
+        if (checked) {
+          addDependencies(entry.getKey(), entry.getValue(), container);
+          readFiles(container, key, "env_file", "environment");
+          readFiles(container, key, "label_file", "labels");
+        }
       }
     }
     for (var section : List.of("networks", "volumes", "secrets", "configs")) {
@@ -67,6 +72,7 @@ final class ProjectResolver {
       return root;
     }
     new ConsistencyCheck(context, root, inactive).check();
+    services.values().forEach(service -> PreStartSteps.inherit(context, service));
     return ServiceSelection.withoutUnused(root);
   }
 
@@ -119,12 +125,6 @@ final class ProjectResolver {
         networks.put("default", new Empty(place));
       }
     }
-    if (child(service, "networks", "default") != null) {
-      section(root, "networks").putIfAbsent("default", ValueAccess.mapping(place));
-    }
-    if (text(service, "pull_policy").equals("if_not_present")) {
-      put(service, "pull_policy", "missing");
-    }
     if (child(service, "build") instanceof Mapping build) {
       entries(child(build, "args"))
           .values()
@@ -133,14 +133,27 @@ final class ProjectResolver {
         put(build, "dockerfile", "Dockerfile");
       }
     }
-    for (var secret : items(child(service, "secrets"))) {
-      if (child(secret, "target") == null) {
-        put(secret, "target", "/run/secrets/" + text(secret, "source"));
-      }
-    }
     for (var hook : items(child(service, "pre_start"))) {
       if (child(service, "image") instanceof Scalar image) {
         entries(hook).putIfAbsent("image", image);
+      }
+      if (PreStartSteps.needsDefaultNetwork(service, hook)) {
+        section(hook, "networks").put("default", new Empty(hook.place()));
+      }
+    }
+  }
+
+  /// @param service a service, a job or a step of `pre_start`
+  private void addImpliedToContainer(ComposeValue service) {
+    if (child(service, "networks", "default") != null) {
+      section(root, "networks").putIfAbsent("default", ValueAccess.mapping(service.place()));
+    }
+    if (text(service, "pull_policy").equals("if_not_present")) {
+      put(service, "pull_policy", "missing");
+    }
+    for (var secret : items(child(service, "secrets"))) {
+      if (child(secret, "target") == null) {
+        put(secret, "target", "/run/secrets/" + text(secret, "source"));
       }
     }
     var requests = new ArrayList<>(items(child(service, "gpus")));
@@ -150,23 +163,24 @@ final class ProjectResolver {
         put(request, "count", "-1");
       }
     }
-    if (!context.options.skipInterpolation()) {
-      addDependencies(service);
-    }
   }
 
   /// A service depends on those that it links to, or whose namespaces or volumes it shares.
-  private static void addDependencies(ComposeValue service) {
-    for (var link : items(child(service, "links"))) {
+  ///
+  /// @param container the service, or one of its steps
+  private static void addDependencies(String name, ComposeValue service, ComposeValue container) {
+    for (var link : items(child(container, "links"))) {
       depend(service, link, text(link).split(":", 2)[0], "true");
     }
     for (var key : List.of("network_mode", "ipc", "pid", "uts")) {
-      if (child(service, key) instanceof Scalar shared && shared.text().startsWith("service:")) {
+      if (child(container, key) instanceof Scalar shared && shared.text().startsWith("service:")) {
         depend(service, shared, shared.text().substring("service:".length()), "true");
       }
     }
-    for (var from : items(child(service, "volumes_from"))) {
-      if (!text(from).startsWith("container:")) {
+    for (var from : items(child(container, "volumes_from"))) {
+      // A step may name its own service, whose volumes it has anyway.
+      var isOwn = !container.equals(service) && text(from).split(":", 2)[0].equals(name);
+      if (!text(from).startsWith("container:") && !isOwn) {
         depend(service, from, text(from).split(":", 2)[0], "");
       }
     }

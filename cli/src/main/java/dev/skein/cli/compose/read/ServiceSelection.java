@@ -75,7 +75,9 @@ public final class ServiceSelection {
   static Set<String> used(Mapping root, String section) {
     var names = new HashSet<String>();
     for (var service : entries(child(root, "services")).values()) {
-      references(service, section).forEach(reference -> names.add(reference.text()));
+      for (var container : PreStartSteps.withSteps(service)) {
+        references(container, section).forEach(reference -> names.add(reference.text()));
+      }
     }
     return names;
   }

@@ -48,6 +48,7 @@ public final class ShortForms {
       case "build" -> "context";
       case "grant" -> "source";
       case "extends" -> "service";
+      case "schedule" -> "cron";
       case "env_file", "include" -> "path";
       default -> null;
     };

@@ -78,6 +78,7 @@ class ComposeKeysTest {
           sysctls: {net.core.somaxconn: 1}
           ulimits: {nofile: {soft: 1, hard: 2}}
           oom_score_adj: -5
+          umask: 027
           shm_size: 1g
           devices: [{source: /dev/a, target: /dev/b, permissions: r}]
           dns: [192.0.2.1]
@@ -96,6 +97,7 @@ class ComposeKeysTest {
           networks:
             own:
               aliases: [x]
+              use_service_name_alias: false
               driver_opts: {a: b}
               ipv4_address: 10.9.0.9
               ipv6_address: "fd00::9"
@@ -188,6 +190,12 @@ class ComposeKeysTest {
           storage_opt: {size: 1g}
           userns_mode: auto
           uts: host
+      jobs:
+        j:
+          image: j
+          triggers:
+            manual: false
+            schedule: [{cron: "@daily", timezone: Asia/Tokyo, concurrency: queue, missed_fires: skip}]
       networks:
         own:
           name: n
@@ -251,6 +259,10 @@ class ComposeKeysTest {
     var expected = new TreeMap<String, String>();
     var found = new TreeMap<String, String>();
     for (var key : SchemaKeys.all()) {
+      // SpecificationKeysTest compares these with the keys of a service.
+      if (key.matches("jobs\\.\\*\\.(?!triggers).*|.*\\.pre_start\\.\\*\\.(?!per_replica).*")) {
+        continue;
+      }
       var row = key;
       // The keys of the top level and of a service need a row of their own.
       while (!documented.containsKey(row) && !row.matches("(services\\.\\*\\.)?\\w+")) {
@@ -275,7 +287,11 @@ class ComposeKeysTest {
     if (RESOLVED.matcher(key).matches()) {
       return "mapped";
     }
-    var root = (ComposeValue.Mapping) without(project.root(), List.of(key.split("\\.", -1)));
+    // A project has its jobs among the services, and a step's settings under a key of their own.
+    var path =
+        key.replaceFirst("^jobs", "services")
+            .replace(".per_replica", "." + ComposeProject.INHERITED + ".per_replica");
+    var root = (ComposeValue.Mapping) without(project.root(), List.of(path.split("\\.", -1)));
     var lesser =
         Converted.of(
             new ComposeProject(
@@ -345,7 +361,9 @@ class ComposeKeysTest {
   @Test
   void theExampleOfThePageIsValid() throws IOException {
     var page = Files.readString(Path.of("../docs/reference/compose-keys.md"));
-    var converted = Converted.of(directory, page.split("```(yaml)?", -1)[1]);
+    var converted =
+        Converted.of(
+            directory, page.substring(page.indexOf("## x-skein")).split("```(yaml)?", -1)[1]);
     assertThat(converted.spec("web").getAutoscale().getTargetCpu()).isEqualTo(70);
     assertThat(converted.spec("backup").getMode().hasReplicatedJob()).isTrue();
     assertThat(converted.warnings()).isEmpty();

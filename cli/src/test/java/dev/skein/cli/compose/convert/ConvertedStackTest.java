@@ -483,7 +483,7 @@ class ConvertedStackTest {
     assertThat(Stream.of("web-pre-1", "web-pre-2").map(converted::container))
         .extracting(
             ContainerSpec::getImage, ContainerSpec::getUser, each -> each.getEnvList().getLast())
-        .containsExactly(tuple("a:latest", "app", "A=1"), tuple("b:latest", "", "A=2"));
+        .containsExactly(tuple("a:latest", "app", "A=1"), tuple("b:latest", "app", "A=2"));
     var first = converted.spec("web-pre-1");
     assertThat(first.getEndpointSpec().getPortsList()).isEmpty();
     assertThat(first.getLabelsMap()).doesNotContainKey("traefik.enable");

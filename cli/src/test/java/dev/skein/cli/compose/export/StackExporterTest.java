@@ -147,6 +147,52 @@ class StackExporterTest {
   }
 
   @Test
+  void jobsAndStepsConvertToTheSameStack(@TempDir Path project) throws IOException {
+    var original =
+        convert(
+            project,
+            """
+            name: shop
+            services:
+              web:
+                image: web
+                restart: always
+                umask: 0
+                user: app
+                entrypoint: [serve]
+                environment: {A: "1", B: "2"}
+                volumes: [data:/data:ro]
+                mem_limit: 1g
+                networks: {default: {use_service_name_alias: false, aliases: [site]}}
+                pre_start:
+                  - {command: a, volumes: [data:/data, own:/own], mem_limit: 2g, umask: 077}
+                  - {image: b, entrypoint: !reset null, environment: {A: !reset null}, network_mode: host}
+                  - {command: c, user: !reset null, networks: [inner], environment: {C: $$x}}
+              cron: {image: a, restart: on-failure, x-skein: {schedule: "@daily"}}
+            jobs:
+              dump: {image: a, cpus: 0.5, depends_on: [web], triggers: {manual: true}}
+              load: {image: a, command: echo $$A, depends_on: [dump], triggers: {manual: true}}
+              report:
+                image: a
+                x-skein: {schedule: {timeout: 1h}}
+                triggers:
+                  manual: false
+                  schedule: [{cron: "0 3 * * *", timezone: Asia/Tokyo, concurrency: queue, missed_fires: skip}]
+            volumes: {data: , own: }
+            networks: {inner: }
+            """);
+    serve(original);
+
+    var export = cli.run("stack", "export", "shop");
+
+    assertThat(export.err()).isEmpty();
+    assertThat(export.out())
+        .containsSubsequence("  cron:", "jobs:", "  dump:", "manual: true", "  report:", "skip");
+    assertThat(convert(project, export.out()).getServicesList())
+        .containsExactlyInAnyOrderElementsOf(original.getServicesList());
+  }
+
+  @Test
   void defaultsAreLeftOutAndWhatNoFileCanSayIsNamed() {
     cli.on(
         "GET /services",

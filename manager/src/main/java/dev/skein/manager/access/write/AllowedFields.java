@@ -34,7 +34,7 @@ final class AllowedFields {
           ContainerSpec sysctls=net.ipv4.ip_(local_(port_range|reserved_ports)|unprivileged_port_start)
           ContainerSpec sysctls=net.ipv4.tcp_(syncookies|fin_timeout|keepalive_(time|intvl|probes))
           ContainerSpec sysctls=net.ipv4.ping_group_range|net.ipv6.conf.all.disable_ipv6
-          ContainerSpec ipc_shareable namespace_owners secret_env
+          ContainerSpec ipc_shareable namespace_owners secret_env umask
           DnsConfig nameservers search options
           DriverConfig name=|local|json-file|none options
           EndpointSpec mode ports route_ports
@@ -70,7 +70,7 @@ final class AllowedFields {
           RouteHeader name value
           RouteMaintenance page_secret allow on
           RouteRedirect to status
-          Schedule expression timezone concurrency timeout
+          Schedule expression timezone concurrency timeout skip_missed scheduled_only
           SeccompOptions mode=|default
           SecretReference file secret_id secret_name
           SecretVariable name secret_id secret_name

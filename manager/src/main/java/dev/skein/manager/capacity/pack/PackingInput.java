@@ -14,6 +14,7 @@ import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.service.Defaults;
+import dev.skein.model.service.ManualJobs;
 import dev.skein.model.service.Mode;
 import dev.skein.model.task.TaskStates;
 import dev.skein.model.vm.Vms;
@@ -141,7 +142,8 @@ final class PackingInput {
   private int wanted(Service service) {
     var spec = service.getSpec();
     if (!Defaults.isReplicated(spec)) {
-      var isDue = Mode.of(spec) == Mode.REPLICATED_JOB && spec.hasSchedule();
+      var isDue =
+          Mode.of(spec) == Mode.REPLICATED_JOB && spec.hasSchedule() && !ManualJobs.isManual(spec);
       return isDue ? Math.clamp(Defaults.maxConcurrent(spec), 1, EXPECTED_MAX) : 0;
     }
     var wanted = Defaults.replicas(spec);

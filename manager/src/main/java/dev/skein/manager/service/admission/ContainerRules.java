@@ -120,6 +120,11 @@ public final class ContainerRules {
     refuseForProcess("capability-drop", spec.getCapabilityDropCount() > 0);
     refuseForProcess("ulimits", spec.getUlimitsCount() > 0);
     refuseForProcess("oom-score-adj", spec.getOomScoreAdj() != 0);
+    if (spec.hasUmask()) {
+      throw invalid(
+          "ContainerSpec: only containers have the setting 'umask': set it in the command, as in"
+              + " sh -c 'umask 027; exec PROGRAM'");
+    }
     refuseForProcess("devices", spec.getDevicesCount() > 0);
     refuseForProcess("privileged", spec.getPrivileged());
     refuseForProcess("system", spec.getSystem());

@@ -19,6 +19,7 @@ import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.model.network.FirewallExceptions;
 import dev.skein.model.network.Ports;
 import dev.skein.model.service.Defaults;
+import dev.skein.model.service.ManualJobs;
 import dev.skein.model.service.Mode;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.EndpointMode;
@@ -140,7 +141,7 @@ final class ServiceSpecRules {
     }
     if (schedule.getConcurrency() == ScheduleConcurrency.UNRECOGNIZED) {
       throw invalid(
-          "unknown concurrency %d of the schedule: use forbid, allow or replace",
+          "unknown concurrency %d of the schedule: use forbid, queue, allow or replace",
           schedule.getConcurrencyValue());
     }
     var timeout = Times.duration(schedule.getTimeout());
@@ -149,6 +150,9 @@ final class ServiceSpecRules {
       throw invalid(
           "the timeout of a schedule must be between %d second and %d days, or 0 for no limit",
           RUN_TIMEOUT_MIN.toSeconds(), RUN_TIMEOUT_MAX.toDays());
+    }
+    if (ManualJobs.isManual(spec)) {
+      return;
     }
     try {
       CronSchedule.of(schedule);

@@ -6,6 +6,7 @@ import com.cronutils.model.definition.CronDefinitionBuilder;
 import com.cronutils.model.field.CronFieldName;
 import com.cronutils.model.time.ExecutionTime;
 import com.cronutils.parser.CronParser;
+import dev.skein.model.service.ManualJobs;
 import dev.skein.proto.v1.Schedule;
 import java.time.DateTimeException;
 import java.time.Instant;
@@ -103,8 +104,12 @@ public final class CronSchedule {
     return known;
   }
 
-  /// Returns null for a schedule that another version of Skein admitted and this one can't parse.
+  /// Returns null for the schedule of a manual job, and for one that another version of Skein
+  /// admitted and this one can't parse.
   public static @Nullable CronSchedule orNull(Schedule schedule) {
+    if (schedule.getExpression().equals(ManualJobs.EXPRESSION)) {
+      return null;
+    }
     try {
       return of(schedule);
     } catch (CronException notUnderstood) {

@@ -8,6 +8,7 @@ import static dev.skein.proto.v1.ConvergenceState.CONVERGENCE_STATE_VERIFYING;
 
 import dev.skein.common.time.Times;
 import dev.skein.model.service.Defaults;
+import dev.skein.model.service.ManualJobs;
 import dev.skein.model.service.Mode;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.proto.v1.ConvergenceRequest;
@@ -126,7 +127,9 @@ record ConvergenceRules(
       return noRun(
           status.hasNextExecution()
               ? "job scheduled: the next run is due at " + Times.instant(status.getNextExecution())
-              : "job suspended: no task shall complete");
+              : ManualJobs.isManual(service.getSpec())
+                  ? "manual job: it runs only on request"
+                  : "job suspended: no task shall complete");
     }
     if (status.hasTimedOut() && status.getTimedOut().getIteration() == run) {
       return failed("job failed: the run exceeded its timeout and was stopped");

@@ -5,6 +5,7 @@ import dev.skein.manager.service.reconcile.CronJobPlanner;
 import dev.skein.manager.service.reconcile.GlobalServiceSlots;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.model.service.Defaults;
+import dev.skein.model.service.ManualJobs;
 import dev.skein.model.service.Mode;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Service;
@@ -107,6 +108,9 @@ final class JobExplanation {
     if (JobRuns.isScheduled(job)) {
       sentences.add(schedule());
     }
+    if (job.getJobStatus().getQueued()) {
+      sentences.add("The next run is queued, and begins when this one has ended.");
+    }
     if (job.getJobStatus().getSkipped() > 0) {
       sentences.add(skipped());
     }
@@ -132,6 +136,9 @@ final class JobExplanation {
   }
 
   private String schedule() {
+    if (ManualJobs.isManual(job.getSpec())) {
+      return "It is a manual job, which runs only on request.";
+    }
     var schedule = job.getSpec().getSchedule();
     var text =
         "It is scheduled by \"%s\" (%s)"

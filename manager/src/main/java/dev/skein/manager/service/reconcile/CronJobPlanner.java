@@ -15,9 +15,11 @@ import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.Mode;
 import dev.skein.model.task.TaskStates;
+import dev.skein.proto.v1.ScheduleConcurrency;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.state.ClusterState;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.LinkedHashSet;
 import java.util.Set;
@@ -25,10 +27,14 @@ import java.util.Set;
 /// Begins the runs of scheduled jobs when they are due, or skips them as the schedule's concurrency
 /// requires. The job's status records the last due time handled, so no due time has two runs under
 /// any leader. Of the due times missed without a leader or in a jump of its clock, only the last
-/// begins a run. [RunTimeouts] ends the runs that last too long.
+/// begins a run, unless the schedule skips missed runs. [RunTimeouts] ends the runs that last too
+/// long.
 public final class CronJobPlanner implements Planner {
   /// Maximum concurrent runs of one job, if its schedule allows several.
   public static final int RUNS_MAX = 10;
+
+  /// A run that is later than this was missed. An election of a leader takes far less.
+  static final Duration MISSED_AFTER = Duration.ofMinutes(1);
 
   @Override
   public Plan plan(ClusterState state, DirtyKeys dirty, Instant now) {
@@ -52,13 +58,15 @@ public final class CronJobPlanner implements Planner {
     return plan.build();
   }
 
-  /// The changed services, and the jobs whose changed tasks may start or end a timer.
+  /// The changed services, and the jobs whose changed tasks may start or end a timer, or let a
+  /// queued run begin.
   private static Set<String> toLookAt(ClusterState state, DirtyKeys dirty) {
     var ids = new LinkedHashSet<>(dirty.services());
     for (var slot : dirty.slots()) {
       var service = state.service(slot.serviceId());
       if (service != null
           && (service.getSpec().getSchedule().hasTimeout()
+              || service.getJobStatus().getQueued()
               || service.getJobStatus().hasTimedOut())) {
         ids.add(service.getId());
       }
@@ -89,14 +97,35 @@ public final class CronJobPlanner implements Planner {
       handled = again.build();
       seenTo = now;
     } else if (due != null) {
-      handled = mayBegin(job, state) ? begun(job, due, now) : skipped(job, due);
+      handled = handleDue(job, state, due, now);
       seenTo = due;
+    }
+    if (handled.getJobStatus().getQueued() && mayBegin(handled, state)) {
+      handled = begun(handled, seenTo, now);
     }
     var next = cron.next(seenTo);
     if (next != null) {
       plan.wake(new DirtyKey.OfService(job.getId()), next);
     }
     return handled;
+  }
+
+  private static Service handleDue(Service job, ClusterState state, Instant due, Instant now) {
+    var schedule = job.getSpec().getSchedule();
+    var handled = job.toBuilder();
+    var status = handled.getJobStatusBuilder().setScheduledAt(Times.timestamp(due));
+    if (schedule.getSkipMissed() && now.isAfter(due.plus(MISSED_AFTER))) {
+      return handled.build();
+    }
+    if (mayBegin(job, state)) {
+      return begun(job, due, now);
+    }
+    if (schedule.getConcurrency() != ScheduleConcurrency.SCHEDULE_CONCURRENCY_QUEUE
+        || status.getQueued()) {
+      return skipped(job, due);
+    }
+    status.setQueued(true);
+    return handled.build();
   }
 
   private static Service begun(Service job, Instant due, Instant now) {
@@ -116,12 +145,15 @@ public final class CronJobPlanner implements Planner {
     return skipped.build();
   }
 
-  /// Whether a run that is due now would begin, and not be skipped.
+  /// Whether a run that is due now would begin, and not be skipped or queued.
   public static boolean mayBegin(Service job, ClusterState state) {
     return switch (Defaults.concurrency(job.getSpec().getSchedule())) {
       case SCHEDULE_CONCURRENCY_REPLACE -> true;
       case SCHEDULE_CONCURRENCY_ALLOW -> runs(job, state) < RUNS_MAX;
-      case SCHEDULE_CONCURRENCY_FORBID, SCHEDULE_CONCURRENCY_UNSPECIFIED, UNRECOGNIZED ->
+      case SCHEDULE_CONCURRENCY_FORBID,
+          SCHEDULE_CONCURRENCY_QUEUE,
+          SCHEDULE_CONCURRENCY_UNSPECIFIED,
+          UNRECOGNIZED ->
           !goesOn(job, state);
     };
   }

@@ -58,7 +58,8 @@ public final class JobRuns {
     status
         .setJobIteration(Version.newBuilder().setIndex(iteration))
         .setLastExecution(Times.timestamp(now))
-        .clearWaiting();
+        .clearWaiting()
+        .clearQueued();
   }
 
   /// Applies a changed spec to the runs of a job.
@@ -67,7 +68,7 @@ public final class JobRuns {
   /// @param job the job with its new spec and, if that changes what tasks run, its new revision
   public static void respecify(Service before, Service.Builder job, Instant now) {
     if (!job.getSpec().hasSchedule()) {
-      job.getJobStatusBuilder().clearScheduledAt();
+      job.getJobStatusBuilder().clearScheduledAt().clearQueued();
       if (before.getSpecVersion() != job.getSpecVersion()) {
         beginNext(job, now);
       }
@@ -80,7 +81,7 @@ public final class JobRuns {
         || !earlier.getTimezone().equals(schedule.getTimezone())
         || isSuspended(before.getSpec())) {
       // Skip the runs that a new or formerly suspended schedule would have begun by now.
-      job.getJobStatusBuilder().setScheduledAt(Times.timestamp(now));
+      job.getJobStatusBuilder().setScheduledAt(Times.timestamp(now)).clearQueued();
     }
     if (isSuspended(job.getSpec())) {
       job.getJobStatusBuilder().setWaiting(true);

@@ -143,6 +143,32 @@ class CronJobPlannerTest {
   }
 
   @Test
+  void queueBeginsOneWaitingRunAsSoonAsTheLastHasEnded() {
+    world.nodes("a").create(scheduled(ScheduleConcurrency.SCHEDULE_CONCURRENCY_QUEUE, 1));
+    periods(2);
+    assertThat(status().getSkipped()).isZero();
+    periods(1);
+    assertThat(iteration()).isEqualTo(1);
+    assertThat(status().getSkipped()).as("only one run waits").isEqualTo(1);
+    world.complete(world.running("sum").getFirst());
+    world.work();
+    assertThat(world.running("sum")).singleElement().matches(task -> JobRuns.iteration(task) == 2);
+    completeAll();
+    assertThat(iteration()).isEqualTo(2);
+  }
+
+  @Test
+  void aScheduleThatSkipsMissedRunsStillRunsOneThatIsSlightlyLate() {
+    var job = forbidding();
+    job.getScheduleBuilder().setSkipMissed(true);
+    world.nodes("a").create(job).work();
+    world.standstill(PERIOD.plus(CronJobPlanner.MISSED_AFTER).plusSeconds(1)).work();
+    assertThat(world.tasks("sum")).isEmpty();
+    world.standstill(PERIOD.minusSeconds(30)).work();
+    assertThat(world.running("sum")).hasSize(1);
+  }
+
+  @Test
   void replaceStopsTheRunThatGoesOn() {
     world.nodes("a").create(scheduled(ScheduleConcurrency.SCHEDULE_CONCURRENCY_REPLACE, 1));
     periods(1);

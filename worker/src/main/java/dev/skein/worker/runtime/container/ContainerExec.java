@@ -89,7 +89,8 @@ final class ContainerExec implements ExecProcess.Piped {
     }
     if (!config.getUser().isEmpty()) {
       var user = ContainerUser.resolve(config.getUser(), List.of(), engine.files(run.getTarget()));
-      process.add("user", OciSpec.account(user));
+      // The container's umask stays.
+      OciSpec.account(user).asMap().forEach(process.getAsJsonObject("user")::add);
     }
     return process;
   }

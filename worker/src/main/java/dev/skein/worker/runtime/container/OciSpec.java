@@ -191,6 +191,9 @@ final class OciSpec {
   private static void fill(JsonObject process, TaskSpec task, ContainerUser user) {
     process.add("user", account(user));
     var container = container(task);
+    if (container.hasUmask()) {
+      process.getAsJsonObject("user").addProperty("umask", container.getUmask());
+    }
     process.addProperty("terminal", container.getTty());
     process.add(
         "args", array(container.getInit() ? InitProgram.around(task.command()) : task.command()));

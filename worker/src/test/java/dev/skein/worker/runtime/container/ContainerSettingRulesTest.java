@@ -155,17 +155,23 @@ class ContainerSettingRulesTest {
   void initLimitsSysctlsAndDevicesReachTheProgram() throws Exception {
     var settings =
         """
-        init: true read_only: true oom_score_adj: 1000
+        init: true read_only: true oom_score_adj: 1000 umask: 027
         ulimits {name: 'nofile' soft: 123 hard: 456}
         sysctls {key: 'kernel.msgmax' value: '4321'}
         devices {path_on_host: '/dev/zero' path_in_container: '/dev/nought'}
         """;
     var script =
-        "cat /proc/1/comm /proc/self/oom_score_adj /proc/sys/kernel/msgmax; ulimit -n; stat -c"
-            + " %t:%T /dev/nought; touch /x 2>&1";
+        "cat /proc/1/comm /proc/self/oom_score_adj /proc/sys/kernel/msgmax; ulimit -n; umask; stat"
+            + " -c %t:%T /dev/nought; touch /x 2>&1";
     assertThat(output(settings, script))
         .containsExactly(
-            "docker-init", "1000", "4321", "123", "1:5", "touch: /x: Read-only file system");
+            "docker-init",
+            "1000",
+            "4321",
+            "123",
+            "0027",
+            "1:5",
+            "touch: /x: Read-only file system");
     assertThatThrownBy(() -> output("devices {path_on_host: '/etc'}", "true"))
         .hasMessage("/etc is no device on this node");
   }

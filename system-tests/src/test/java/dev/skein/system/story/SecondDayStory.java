@@ -48,6 +48,34 @@ abstract class SecondDayStory extends ContainerLabStory {
       secrets: {word: {file: word}}
       """;
 
+  private static final String JOBS =
+      """
+      name: chores
+      services:
+        app:
+          image: IMAGE
+          command: [sleep, "999"]
+          stop_grace_period: 1s
+          umask: 077
+          healthcheck: {test: 'test "$$(umask)" = 0077', interval: 1s}
+          deploy: {update_config: {monitor: 100ms}}
+          pre_start: [{command: [sh, -c, "echo step >/own/log"], volumes: [own:/own]}]
+      jobs:
+        first:
+          image: IMAGE
+          command: [sh, -c, "echo first >>/own/log"]
+          volumes: [own:/own]
+          triggers: {schedule: ["0 0 29 2 *"]}
+        second:
+          image: IMAGE
+          command: [sh, -c, "umask; cat /own/log; exit 4"]
+          umask: 027
+          volumes: [own:/own]
+          depends_on: [first]
+          triggers: {manual: true}
+      volumes: {own: {}}
+      """;
+
   @TempDir static Path directory;
   private static String file;
 
@@ -118,6 +146,24 @@ abstract class SecondDayStory extends ContainerLabStory {
         .contains("day_web: waits for day_db to start", "day_web: started");
     assertThat(skein("stack exec --interactive=false -c ? db cat /d/runs", file))
         .isEqualTo("seed\nrun");
+  }
+
+  @Test
+  @Order(6)
+  void aManualJobRunsOnlyOnRequestAndAfterTheJobThatItNeeds() throws IOException {
+    var text = JOBS.replace("IMAGE", lab.sandbox().orElseThrow().image());
+    var jobs = Files.writeString(directory.resolve("jobs.yaml"), text).toString();
+    try {
+      skein("stack deploy -c ?", jobs);
+      assertThat(skein("service ps -q chores_first chores_second")).isEmpty();
+      var run = manager.run(words("stack run --interactive=false -c ? second", jobs));
+      assertThat(run.out()).isEqualTo("0027\nstep\nfirst\n");
+      assertThat(run.code()).isEqualTo(4);
+      assertThat(skein("exec chores_app sh -c umask")).isEqualTo("0077");
+      assertThat(skein("exec -u 5 chores_app sh -c umask")).isEqualTo("0077");
+    } finally {
+      skein("stack rm chores");
+    }
   }
 
   @Test

@@ -75,6 +75,15 @@ class ComposeContainersAsRootTest {
   }
 
   @Test
+  void theRetainedContainerOfAJobRefusesTheImport() throws IOException {
+    var labels = OF_COMPOSE + ", \"com.docker.job.id\": \"1\"";
+
+    var stack = read(Map.of("shop-web-run", container("shop-web-run", labels, "")));
+
+    assertThat(stack.refusals).singleElement().asString().startsWith("web is a job");
+  }
+
+  @Test
   void imageMountsAndPropagationAreNamedAsLost() throws IOException {
     var mounts =
         """

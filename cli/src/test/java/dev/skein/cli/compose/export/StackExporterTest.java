@@ -155,7 +155,7 @@ class StackExporterTest {
             name: shop
             services:
               web:
-                image: web
+                image: web:1
                 restart: always
                 umask: 0
                 user: app
@@ -166,14 +166,14 @@ class StackExporterTest {
                 networks: {default: {use_service_name_alias: false, aliases: [site]}}
                 pre_start:
                   - {command: a, volumes: [data:/data, own:/own], mem_limit: 2g, umask: 077}
-                  - {image: b, entrypoint: !reset null, environment: {A: !reset null}, network_mode: host}
+                  - {image: b:1, entrypoint: !reset null, environment: {A: !reset null}, network_mode: host}
                   - {command: c, user: !reset null, networks: [inner], environment: {C: $$x}}
-              cron: {image: a, restart: on-failure, x-skein: {schedule: "@daily"}}
+              cron: {image: a:1, restart: on-failure, x-skein: {schedule: "@daily"}}
             jobs:
-              dump: {image: a, cpus: 0.5, depends_on: [web], triggers: {manual: true}}
-              load: {image: a, command: echo $$A, depends_on: [dump], triggers: {manual: true}}
+              dump: {image: a:1, cpus: 0.5, depends_on: [web], triggers: {manual: true}}
+              load: {image: a:1, command: echo $$A, depends_on: [dump], triggers: {manual: true}}
               report:
-                image: a
+                image: a:1
                 x-skein: {schedule: {timeout: 1h}}
                 triggers:
                   manual: false

@@ -420,6 +420,8 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
       Path runc = null;
       if (given.secrets() != null) {
         given.secrets().noteIn(directory);
+      }
+      if (given.secrets() != null || container.hasUmask()) {
         runc = runcWrapper.install();
       }
       var root = roots().mounts(spec, ready.image, ready.files, staged);
@@ -518,7 +520,7 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
     return found;
   }
 
-  /// containerd needs the wrapper to stop a container with secret variables.
+  /// containerd needs the wrapper to stop a container with secret variables or a umask.
   private void restoreRuncWrapper() {
     try {
       runcWrapper.install();

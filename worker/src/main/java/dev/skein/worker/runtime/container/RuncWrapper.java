@@ -10,9 +10,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 
-/// Installs `runc.sh`, which containerd runs in place of runc for a container with secret
-/// variables. containerd stores whatever spec it is given on disk, so the script adds them to a
-/// copy in memory. Thread-safe.
+/// Installs `runc.sh`, which containerd runs in place of runc for a container with secret variables
+/// or a umask. containerd stores whatever spec it is given on disk, so the script adds the
+/// variables to a copy in memory. Thread-safe.
 final class RuncWrapper {
   private static final String NAME = "runc.sh";
 
@@ -35,7 +35,7 @@ final class RuncWrapper {
     }
     if (!Files.isExecutable(script)) {
       throw new IOException(
-          "secret variables need to execute %s: mount its file system without noexec"
+          "secret variables and umask need to execute %s: mount its file system without noexec"
               .formatted(script));
     }
     return script;

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs runc for a container with secret variables, and adds them to each process that it starts.
+# Runs runc for a container with secret variables or a umask, and gives them to each process that it starts.
 #
 # containerd writes a container's spec to its database and to the bundle, and the spec of an exec to /tmp. So it gets
 # specs without the variables, and this script replaces each file with a link to a complete copy on the task's tmpfs.
@@ -16,7 +16,13 @@ for id; do
 done
 [ -n "$command" ] || exec runc "$@"
 
-read -r variables <"${0%/*}/tasks/$id/secret-variables"
+# Before version 1.2, runc gives an exec its own umask, not the container's.
+mask=$(sed -n 's/.*"umask":\([0-9][0-9]*\).*/\1/p' "$spec")
+[ -z "$mask" ] || [ "$command" = create ] || umask "$(printf %o "$mask")"
+note=${0%/*}/tasks/$id/secret-variables
+[ -z "$mask" ] || [ -e "$note" ] || exec runc "$@"
+
+read -r variables <"$note"
 if [ ! -s "$variables" ] || ! grep -q '"env":\[' "$spec"; then
   echo "skein: can't add the task's secret variables from $variables to '$spec'" >&2
   exit 1

@@ -132,8 +132,10 @@ class JobsAndStepsTest {
           """)
   void aWrongJobIsRefusedWithAdvice(String job, String error) throws IOException {
     var file =
-        "services: {web: {image: a}}\njobs: {once: {image: a, triggers: {manual: true}}, %s}";
-    assertThat(errors(file.formatted(job))).singleElement().asString().contains(error);
+        "services: {web: {image: a}}\njobs: {once: {image: a, triggers: {manual: true}}, "
+            + job
+            + "}";
+    assertThat(errors(file)).singleElement().asString().contains(error);
   }
 
   @ParameterizedTest
@@ -157,8 +159,9 @@ class JobsAndStepsTest {
           web: {image: a, %s}
           db: {image: a, networks: {default: {use_service_name_alias: false}}}
         jobs: {once: {image: a, triggers: {manual: true}}}
-        """;
-    assertThat(errors(file.formatted(keys))).singleElement().asString().contains(error);
+        """
+            .formatted(keys);
+    assertThat(errors(file)).singleElement().asString().contains(error);
   }
 
   @ParameterizedTest

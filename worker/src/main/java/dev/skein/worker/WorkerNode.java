@@ -1,5 +1,6 @@
 package dev.skein.worker;
 
+import dev.skein.ingress.requestlog.RequestLogExpiry;
 import dev.skein.common.crypto.SystemAuthorities;
 import dev.skein.common.net.NumericAddress;
 import dev.skein.host.file.DiskCaches;
@@ -106,6 +107,7 @@ public final class WorkerNode implements AutoCloseable {
   private final Thread takeover;
   private final ExecutorService blocking = Executors.newVirtualThreadPerTaskExecutor();
   private final PeriodicWork watcher;
+  private final PeriodicWork requestExpiry;
   private final NodeMeter meter;
   private final NodeChecker checker;
   private final PeriodicWork imageCollector;
@@ -212,12 +214,20 @@ public final class WorkerNode implements AutoCloseable {
     logs =
         new LogStore(
             config.directory().resolve(KEPT_LOGS), this::tasks, runtimes.all(), config.clock());
+    var proxyFiles = NodeMesh.proxyDirectory(config.directory());
+    requestExpiry =
+        new PeriodicWork(
+            "request-log-expiry",
+            RequestLogExpiry.PERIOD::toNanos,
+            () -> RequestLogExpiry.run(proxyFiles.requestLog(), transfer.wallClock().instant()));
     forwarder =
         new LogForwarder(
             logs,
+            proxyFiles,
             config.hostname(),
             config.nodeId(),
             SystemAuthorities.bundle(System.getenv()),
+            transfer.wallClock(),
             config.nanoTime());
     takeover =
         Thread.ofPlatform()
@@ -427,6 +437,7 @@ public final class WorkerNode implements AutoCloseable {
     floating.start();
     takeover.start();
     watcher.start();
+    requestExpiry.start();
     meter.start();
     checker.start();
     imageCollector.start();
@@ -603,6 +614,7 @@ public final class WorkerNode implements AutoCloseable {
   public void close() {
     ingress.stopApplying();
     watcher.stop();
+    requestExpiry.stop();
     portKeeper.stop();
     meter.stop();
     checker.stop();

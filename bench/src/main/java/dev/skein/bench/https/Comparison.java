@@ -93,6 +93,7 @@ record Comparison(Load load, SequencedMap<Proxy, List<Sample>> samples) {
   private double target(Proxy peer) {
     return switch (peer.name()) {
       case "caddy", "traefik" -> 1.5;
+      case HttpsBench.UNLOGGED -> 0.9;
       case "haproxy" -> load == Load.HANDSHAKE || load == Load.BULK ? 0 : 1;
       default -> 0;
     };

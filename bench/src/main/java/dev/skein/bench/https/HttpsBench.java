@@ -19,8 +19,10 @@ import java.util.stream.Stream;
 /// load that warm Skein up (30, which is also the most).
 @RealTime
 public final class HttpsBench {
+  static final String UNLOGGED = "unlogged";
+
   private static final List<String> PARTS =
-      List.of("plain", "tls", "h2", "handshake", "bulk", "routes", "change", "idle", "cold");
+      List.of("plain", "tls", "h2", "handshake", "bulk", "routes", "change", "idle", "cold", "log");
   private static final int WARM_UP_SECONDS_MAX = 30;
   private static final int COLD_SECONDS = 10;
   private static final int IDLE_CONNECTIONS = 10_000;
@@ -77,6 +79,9 @@ public final class HttpsBench {
       bench.cold(Load.TLS);
       bench.cold(Load.H2);
     }
+    if (bench.parts.contains("log")) {
+      bench.requestLog();
+    }
     System.exit(bench.failed ? 1 : 0);
   }
 
@@ -116,6 +121,24 @@ public final class HttpsBench {
               .ifPresent(after -> after.printAgainst(before));
         }
         printMemory("skein with 5,000 routes", skein);
+      }
+    }
+  }
+
+  /// Compares two routes of one proxy: one with the default, and one without the request log.
+  private void requestLog() throws IOException {
+    var loads = List.of(Load.PLAIN, Load.TLS, Load.H2);
+    try (var site = new HttpsTestbed(1)) {
+      var skein = site.startSkein(HttpsTestbed.PROXY_PROCESSOR);
+      var routes =
+          List.of(
+              site.addRoute(skein, "logged", "/yes", ""),
+              site.addRoute(skein, UNLOGGED, "/not", ",access-log=false"));
+      for (int turn = 0; turn < Math.min(warmUp, WARM_UP_SECONDS_MAX) / 2; turn++) {
+        compare(site, loads.get(turn % loads.size()), routes, 1, 1);
+      }
+      for (var load : loads) {
+        compare(site, load, routes, rounds, seconds).ifPresent(Comparison::print);
       }
     }
   }

@@ -75,6 +75,15 @@ final class HttpsTestbed implements AutoCloseable {
     return proxy;
   }
 
+  /// Adds a route for a path to Skein's service, and returns the proxy as seen through that route.
+  ///
+  /// @param options each with a comma before it
+  Proxy addRoute(Proxy skein, String name, String path, String options) throws IOException {
+    var route = "host=SITE,path=%s,port=80,certificate=site,allow-http%s".formatted(path, options);
+    skein("service update --quiet --route-add " + route + " site");
+    return new Proxy(name, skein.address(), path, skein.processes());
+  }
+
   /// Starts a peer after Skein, and waits until it serves.
   Proxy start(String peer) throws IOException {
     var address = "127.0.1." + (peers.size() + 1);

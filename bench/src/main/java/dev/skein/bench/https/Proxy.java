@@ -7,8 +7,14 @@ import java.time.Duration;
 import java.util.List;
 
 /// A running proxy, which serves the ports 80 and 443 of its address.
+///
+/// @param path what the load asks for
 @RealTime
-record Proxy(String name, String address, List<ProcessHandle> processes) {
+record Proxy(String name, String address, String path, List<ProcessHandle> processes) {
+  Proxy(String name, String address, List<ProcessHandle> processes) {
+    this(name, address, "/", processes);
+  }
+
   double processorSeconds() {
     return processes.stream()
         .mapToDouble(each -> each.info().totalCpuDuration().orElseThrow().toNanos() / 1e9)

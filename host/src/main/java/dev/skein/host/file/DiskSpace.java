@@ -35,7 +35,12 @@ public record DiskSpace(Supply bytes, Supply inodes) {
   /// The bytes that copies leave free for the tasks: a tenth of the disk, or 10 GiB if that is
   /// less.
   public static long reserve(FileStore disk) throws IOException {
-    return Math.min(disk.getTotalSpace() / 10, RESERVE_MAX);
+    return reserve(disk.getTotalSpace());
+  }
+
+  /// The same for a disk of this size.
+  public static long reserve(long diskBytes) {
+    return Math.min(diskBytes / 10, RESERVE_MAX);
   }
 
   /// Whether so many further files would leave a tenth of the inodes free.

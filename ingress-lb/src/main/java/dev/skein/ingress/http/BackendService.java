@@ -1,5 +1,6 @@
 package dev.skein.ingress.http;
 
+import java.util.Map;
 import dev.skein.ingress.balance.AllowedClients;
 import dev.skein.ingress.balance.EndpointPool;
 import dev.skein.ingress.balance.RateLimit;
@@ -23,13 +24,15 @@ final class BackendService {
   /// @param route the default instance for a port
   /// @param options the default instance for a route
   /// @param responseNanos like `idleNanos`, [Long#MAX_VALUE] for no limit
+  /// @param commits by task ID, for the tasks whose commit is known
   record Settings(
       EndpointPool pool,
       Route route,
       PortOptions options,
       long holdNanos,
       long responseNanos,
-      long idleNanos) {
+      long idleNanos,
+      Map<String, String> commits) {
     /// How long a client may leave an answer unread.
     long pauseNanos() {
       if (idleNanos != Long.MAX_VALUE) {

@@ -108,6 +108,7 @@ final class Exchange {
   void decided(RequestDecision<BackendService> decision) {
     switch (decision) {
       case RequestDecision.Later<BackendService> later -> {
+        visit = later.visit();
         var _ = later.decision().thenAcceptAsync(this::decided, connection.socket::soon);
       }
       case AuthCheck<BackendService> check -> {
@@ -468,8 +469,8 @@ final class Exchange {
       gzip.close();
     }
     connection.used();
-    if (visit != null && visit.route().getAccessLog()) {
-      ExchangeAccounting.log(loop, visit, dispatch, status, bytesOut, failure);
+    if (visit != null && visit.isLogged()) {
+      ExchangeAccounting.log(connection, visit, dispatch, status, bytesOut, failure);
     }
     if (dispatch == null) {
       return;

@@ -5,7 +5,7 @@ import dev.skein.ingress.route.RoutedRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import org.jspecify.annotations.Nullable;
 
-/// Enters an [Exchange] in its service's counters and in the access log. The methods are static, so
+/// Enters an [Exchange] in its service's counters and in the request log. The methods are static, so
 /// that a request needs no further object.
 final class ExchangeAccounting {
   private ExchangeAccounting() {}
@@ -71,7 +71,7 @@ final class ExchangeAccounting {
 
   /// @param dispatch null if the request was sent to no service
   static void log(
-      HttpLoop loop,
+      ClientConnection connection,
       RoutedRequest<BackendService> ended,
       @Nullable ReplicaDialer dispatch,
       int status,
@@ -83,8 +83,10 @@ final class ExchangeAccounting {
     }
     var cause = failure == null ? null : failure.cause().word;
     var detail = failure == null ? null : failure.detail();
-    var now = loop.table.clock.instant();
-    loop.table.listener.accessLog(
-        ended.logLine(now, status, bytesOut, task, cause, detail, loop.now()));
+    var commit = dispatch == null || task == null ? null : dispatch.commitOf(task);
+    var outcome = new RoutedRequest.Outcome(status, bytesOut, task, commit, cause, detail);
+    var loop = connection.loop;
+    ended.describe(loop.line, connection.client, outcome, loop.table.clock.instant(), loop.now());
+    loop.table.listener.logRequest(loop.line);
   }
 }

@@ -1,5 +1,6 @@
 package dev.skein.ingress.http;
 
+import dev.skein.ingress.route.RequestIds;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
@@ -249,6 +250,8 @@ abstract class Http2Endpoint<S extends Http2Endpoint<S>.Stream> extends Http2Eve
       connection(state);
       initialSettings(
           server ? settings.maxConcurrentStreams(STREAMS_MAX) : settings.pushEnabled(false));
+      // No ID repeats, so it would only push useful headers out of the compression table.
+      headerSensitivityDetector((name, _) -> RequestIds.HEADER.contentEqualsIgnoreCase(name));
       frameListener(Http2Endpoint.this);
       gracefulShutdownTimeoutMillis(0);
       decoderEnforceMaxRstFramesPerWindow(server ? RESETS_MAX : 0, RESETS_WINDOW_SECONDS);

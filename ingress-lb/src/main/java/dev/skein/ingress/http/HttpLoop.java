@@ -1,5 +1,6 @@
 package dev.skein.ingress.http;
 
+import dev.skein.ingress.requestlog.RequestLine;
 import dev.skein.ingress.socket.SocketLoop;
 import io.netty.channel.IoEventLoop;
 import io.netty.handler.codec.DecoderException;
@@ -33,6 +34,7 @@ final class HttpLoop extends SocketLoop {
 
   final ProxyTable table;
   final ClientQuota quota;
+  final RequestLine line = new RequestLine();
   final UpstreamPool links = new UpstreamPool();
   final Set<ClientConnection> connections = new HashSet<>();
   private final ArrayDeque<PipelineSocket> unflushed = new ArrayDeque<>();

@@ -1,5 +1,6 @@
 package dev.skein.ingress.http;
 
+import dev.skein.ingress.requestlog.RequestLine;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.socket.StreamServer;
 import dev.skein.proto.v1.ProxyCounts;
@@ -36,8 +37,8 @@ public final class HttpProxy implements AutoCloseable {
     /// A first request waits at a route or port of the service that has no replica.
     void waiting(String serviceId);
 
-    /// A request to a route with an access log has ended. The line has no line end.
-    void accessLog(String line);
+    /// A request to a route has ended. The event loop reuses the line after this call.
+    void logRequest(RequestLine line);
   }
 
   private final ProxyTable table;
@@ -50,7 +51,7 @@ public final class HttpProxy implements AutoCloseable {
 
   /// Starts the event loops.
   ///
-  /// @param clock for the access log
+  /// @param clock for the request log
   /// @param nanoTime a monotonic clock in nanoseconds
   public HttpProxy(
       MeshConfig config, InstantSource clock, LongSupplier nanoTime, Listener listener) {

@@ -163,6 +163,10 @@ final class ProxyTable {
     long hold =
         (spec.hasHoldTime() ? Times.duration(spec.getHoldTime()) : config.tcp().holdTime())
             .toNanos();
+    var commits = new HashMap<String, String>();
+    Stream.concat(spec.getEndpointsList().stream(), spec.getLostEndpointsList().stream())
+        .filter(each -> !each.getCommit().isEmpty())
+        .forEach(each -> commits.put(each.getTaskId(), each.getCommit()));
     for (var route : spec.getRoutesList()) {
       if (route.getHttps()) {
         ReplicaTls.prepare();
@@ -180,7 +184,8 @@ final class ProxyTable {
               hold,
               limit(
                   route.hasResponseTimeout(), route.getResponseTimeout(), Routes.RESPONSE_TIMEOUT),
-              limit(route.hasIdleTimeout(), route.getIdleTimeout(), Routes.IDLE_TIMEOUT));
+              limit(route.hasIdleTimeout(), route.getIdleTimeout(), Routes.IDLE_TIMEOUT),
+ commits);
       keep(Routes.address(route), 0, settings, before, after);
     }
     for (var port : spec.getPortsList()) {
@@ -192,7 +197,8 @@ final class ProxyTable {
               port.getOptions(),
               hold,
               Long.MAX_VALUE,
-              Long.MAX_VALUE);
+              Long.MAX_VALUE,
+ Map.of());
       var target = keep(number, number, settings, before, after);
       ports.merge(
           number,

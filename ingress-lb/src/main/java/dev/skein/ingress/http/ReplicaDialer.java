@@ -70,6 +70,13 @@ final class ReplicaDialer implements ReplicaSession {
     return replica == null ? null : replica.taskId;
   }
 
+  /// The commit that a task runs, even if the task has left the table during the request.
+  @Nullable String commitOf(String taskId) {
+    var commit = settings.commits().get(taskId);
+    // A pool gets a new task just before the settings do.
+    return commit != null ? commit : target.settings.commits().get(taskId);
+  }
+
   /// Ties the cause to the present replica.
   GatewayCause.At blame(GatewayCause cause) {
     return new GatewayCause.At(cause, replica);

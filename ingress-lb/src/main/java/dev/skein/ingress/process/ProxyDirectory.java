@@ -45,6 +45,11 @@ public record ProxyDirectory(Path path, Path journal) {
     return new RequestLogFiles(logs().resolve(RequestLogFiles.NAME));
   }
 
+  /// How far the daemon has forwarded the request log.
+  public Path forwardedRequests() {
+    return path.resolve("forwarded-requests");
+  }
+
   /// The proxies that run. Removes the sockets of those that have ended.
   public List<ProcessId> processes() throws IOException {
     var found = new ArrayList<ProcessId>();

@@ -1,5 +1,6 @@
 package dev.skein.ingress.process;
 
+import dev.skein.ingress.requestlog.RequestLog;
 import com.google.protobuf.UnknownFieldSet;
 import dev.skein.common.time.RealTime;
 import dev.skein.common.time.Wait;
@@ -49,7 +50,6 @@ public final class ProxyMain {
 
   private static final int QUIET_CONNECTIONS = 32;
   private static final int ORDER_BYTES_MAX = 256 << 20;
-  private static final long ACCESS_LOG_BYTES = 32 << 20;
 
   /// For jars, listening sockets and the JVM.
   private static final int OWN_DESCRIPTORS = 256;
@@ -82,7 +82,7 @@ public final class ProxyMain {
   public static void main(String[] words) throws IOException, GeneralSecurityException {
     var directory = new ProxyDirectory(Path.of(words[0]), Path.of(words[1]));
     var logs = ProxyDirectory.pathOf(ProxyDirectory.pin(directory.logs()));
-    var reports = new ProxyReports(new AccessLog(logs.resolve("access.log"), ACCESS_LOG_BYTES));
+    var reports = new ProxyReports(RequestLog.start(logs, InstantSource.system()));
     LogManager.getLogManager().reset();
     LogManager.getLogManager().getLogger("").addHandler(reports);
     int server =

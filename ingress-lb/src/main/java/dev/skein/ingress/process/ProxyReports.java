@@ -1,5 +1,7 @@
 package dev.skein.ingress.process;
 
+import dev.skein.ingress.requestlog.RequestLine;
+import dev.skein.ingress.requestlog.RequestLog;
 import dev.skein.ingress.http.HttpProxy;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.ProxyReport;
@@ -23,18 +25,18 @@ final class ProxyReports extends Handler implements HttpProxy.Listener {
 
   private static final int FRAMES = 5;
 
-  private final AccessLog requests;
+  private final RequestLog requests;
   private final ServiceTable services = new ServiceTable();
   private final Set<String> drained = new HashSet<>();
   private final List<String> warnings = new ArrayList<>();
   private @Nullable ProxyControlSocket daemon;
 
-  ProxyReports(AccessLog requests) {
+  ProxyReports(RequestLog requests) {
     this.requests = requests;
   }
 
   @Override
-  public void accessLog(String line) {
+  public void logRequest(RequestLine line) {
     requests.add(line);
   }
 

@@ -12,7 +12,6 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -24,7 +23,8 @@ import java.util.regex.Pattern;
 ///
 /// `FIRST` is the time of the segment's first line, in microseconds since 1970. Times never
 /// decrease within a segment, nor from one segment of a writer to its next. Segments of different
-/// writers can overlap, because two proxies run during an upgrade. A segment is only appended to,
+/// writers can overlap, because two proxies run during an upgrade, and a proxy has a second
+/// writer for the routes that set `access-log`. A segment is only appended to,
 /// and only by the proxy that created it. It is never renamed, but may be deleted at any time.
 ///
 /// The proxy's user owns these files, so the daemon follows no symbolic link among them.
@@ -34,6 +34,9 @@ public record RequestLogFiles(Path directory) {
 
   /// The longest time between the first and the last line of a segment.
   public static final Duration SEGMENT_SPAN = Duration.ofHours(6);
+
+  /// Begins the names of the writers for routes that set `access-log`, and no others.
+  static final String EXPORTED = "x";
 
   private static final Pattern SERVICE_ID = Pattern.compile("[\\w()-]{1,128}");
   private static final Pattern SEGMENT = Pattern.compile("([0-9]{16})-([0-9a-z]{1,32})\\.jsonl");
@@ -69,6 +72,15 @@ public record RequestLogFiles(Path directory) {
 
   /// A service's segments, ordered by their first lines. Empty for a service without a log.
   public List<Segment> segments(String serviceId) throws IOException {
+    return segments(serviceId, "");
+  }
+
+  /// Only the segments of the routes that set `access-log`, which log forwarding includes.
+  public List<Segment> exportedSegments(String serviceId) throws IOException {
+    return segments(serviceId, EXPORTED);
+  }
+
+  private List<Segment> segments(String serviceId, String writerPrefix) throws IOException {
     if (!SERVICE_ID.matcher(serviceId).matches() || Files.isSymbolicLink(directory)) {
       return List.of();
     }
@@ -78,9 +90,9 @@ public record RequestLogFiles(Path directory) {
     paths.sort(Comparator.reverseOrder());
     for (var path : paths) {
       var name = SEGMENT.matcher(String.valueOf(path.getFileName()));
-      long bytes = name.matches() ? regularSize(path) : -1;
+      long bytes = name.matches() && name.group(2).startsWith(writerPrefix) ? regularSize(path) : -1;
       if (bytes >= 0) {
-        var first = Instant.EPOCH.plus(Long.parseLong(name.group(1)), ChronoUnit.MICROS);
+        var first = RequestLogFormat.instant(Long.parseLong(name.group(1)));
         var limit = first.plus(SEGMENT_SPAN);
         var next = nextOfWriter.put(name.group(2), first);
         var last = next != null && next.isBefore(limit) ? next : limit;

@@ -1,5 +1,6 @@
 package dev.skein.ingress.requestlog;
 
+import java.time.temporal.ChronoUnit;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
@@ -57,6 +58,10 @@ public final class RequestLogFormat {
         + ",\"since\":\""
         + time(since)
         + "\"}\n";
+  }
+
+  static Instant instant(long micros) {
+    return Instant.EPOCH.plus(micros, ChronoUnit.MICROS);
   }
 
   static long micros(Instant time) {

@@ -1,5 +1,6 @@
 package dev.skein.ingress.route;
 
+import dev.skein.ingress.requestlog.LogDestination;
 import dev.skein.model.route.AuthAddress;
 import dev.skein.model.route.RedirectTarget;
 import dev.skein.model.route.Routes;
@@ -16,6 +17,7 @@ final class CompiledRoute<T> {
   final T target;
   final String serviceName;
   final String address;
+  final LogDestination logDestination;
   final RouteTls tls;
   final @Nullable String certificateName;
   final @Nullable StickyCookie cookie;
@@ -33,6 +35,7 @@ final class CompiledRoute<T> {
     this.target = target;
     serviceName = service.getServiceName();
     address = Routes.address(route);
+    logDestination = new LogDestination(service.getServiceId(), route.getAccessLog());
     tls = Routes.tls(route);
     certificateName = Routes.certificateName(route);
     cookie = route.getStickyCookie().isEmpty() ? null : new StickyCookie(service, route);

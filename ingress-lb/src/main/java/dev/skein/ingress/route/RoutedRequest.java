@@ -1,7 +1,7 @@
 package dev.skein.ingress.route;
 
-import com.google.gson.JsonObject;
-import dev.skein.common.text.UserText;
+import dev.skein.ingress.requestlog.RequestLine;
+import dev.skein.ingress.requestlog.RequestLine.Field;
 import dev.skein.model.route.RedirectTarget;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.Route;
@@ -16,8 +16,6 @@ import org.jspecify.annotations.Nullable;
 
 /// One request on its route.
 public final class RoutedRequest<T> {
-  private static final int LOGGED_LENGTH_MAX = 1024;
-
   final CompiledRoute<T> rule;
   final ForwardedHeaders from;
   final HostHeader authority;
@@ -30,6 +28,9 @@ public final class RoutedRequest<T> {
 
   /// The value of the route's `user-header`, once the client has shown its password.
   @Nullable String user;
+
+  /// The value of `X-Request-Id`; null if the route logs no requests.
+  @Nullable String id;
 
   private final HttpRequest request;
   private final long beganNanos;
@@ -77,8 +78,11 @@ public final class RoutedRequest<T> {
     }
   }
 
-  /// Gives a final response the route's headers and the authenticator's cookies.
+  /// Gives a final response the request's ID, the route's headers and the authenticator's cookies.
   public void setHeaders(HttpResponse response, boolean isOwnError) {
+    if (id != null) {
+      response.headers().set(RequestIds.HEADER, id);
+    }
     if (rule.headers != null) {
       rule.headers.toResponse(response.headers(), origin, from.secure(), isOwnError);
     }
@@ -91,42 +95,49 @@ public final class RoutedRequest<T> {
     return getsMaintenancePage;
   }
 
-  /// The JSON for the access log, without a line end.
+  /// Whether the route logs its requests, which also gives them IDs.
+  public boolean isLogged() {
+    return !rule.route.getNoRequestLog();
+  }
+
+  /// How a request has ended.
   ///
   /// @param status 0 if the client left before an answer
   /// @param taskId the replica that answered or failed; null if the request had none
+  /// @param commit of that task; null if it is unknown
   /// @param cause a word for the failure, and `detail` its explanation; null without a failure
-  public String logLine(
-      Instant now,
+  public record Outcome(
       int status,
       long bytesToClient,
       @Nullable String taskId,
+      @Nullable String commit,
       @Nullable String cause,
-      @Nullable String detail,
-      long nanos) {
-    var line = new JsonObject();
-    line.addProperty("time", now.toString());
-    line.addProperty("client", NetUtil.toAddressString(from.address()));
-    line.addProperty("scheme", from.secure() ? "https" : "http");
-    line.addProperty("method", shortened(request.method().name()));
-    line.addProperty("host", authority.host());
-    line.addProperty("path", shortened(path));
-    line.addProperty("status", status);
-    line.addProperty("bytes", bytesToClient);
-    line.addProperty("duration_ms", Math.round((nanos - beganNanos) / 1e3) / 1e3);
-    line.addProperty("route", rule.address);
-    line.addProperty("service", rule.serviceName);
-    line.addProperty("task", taskId);
-    if (cause != null) {
-      line.addProperty("cause", cause);
-      line.addProperty("detail", detail);
-    }
-    line.addProperty("user_agent", shortened(request.headers().get("User-Agent", "")));
-    return UserText.oneLine(line.toString());
-  }
+      @Nullable String detail) {}
 
-  private static String shortened(String text) {
-    return text.length() <= LOGGED_LENGTH_MAX ? text : text.substring(0, LOGGED_LENGTH_MAX) + "...";
+  /// Replaces the contents of `line` with this request.
+  public void describe(
+      RequestLine line, ClientState client, Outcome outcome, Instant now, long nanos) {
+    line.begin(rule.logDestination, now);
+    line.text(
+        Field.CLIENT, from.trusted() ? NetUtil.toAddressString(from.address()) : client.peerText);
+    line.text(Field.SCHEME, from.secure() ? "https" : "http");
+    line.text(Field.METHOD, request.method().name());
+    line.text(Field.HOST, authority.host());
+    line.text(Field.PATH, path);
+    line.number(Field.STATUS, outcome.status);
+    line.number(Field.BYTES, outcome.bytesToClient);
+    line.millis(Field.DURATION, nanos - beganNanos);
+    line.text(Field.ROUTE, rule.address);
+    line.text(Field.SERVICE, rule.serviceName);
+    line.text(Field.TASK, outcome.taskId);
+    if (outcome.cause != null) {
+      line.text(Field.CAUSE, outcome.cause);
+      line.text(Field.DETAIL, outcome.detail);
+    }
+    line.text(Field.USER_AGENT, request.headers().get(HttpHeaderNames.USER_AGENT, ""));
+    line.text(Field.REQUEST_ID, id);
+    line.text(Field.COMMIT, outcome.commit);
+    line.end();
   }
 
   /// Rewrites the request for a replica.

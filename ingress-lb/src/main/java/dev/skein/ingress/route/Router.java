@@ -165,14 +165,20 @@ public final class Router<T> implements AutoCloseable {
     }
     site.removeIdentity(request.headers());
     var from = ForwardedHeaders.of(request.headers(), client, proxies);
-    return check(
-        new RoutedRequest<>(rule, request, from, authority, path, nanos), request, client, nanos);
+    var visit = new RoutedRequest<>(rule, request, from, authority, path, nanos);
+    if (visit.isLogged()) {
+      visit.id = RequestIds.assign(request.headers(), from.trusted());
+    }
+    return check(visit, request, client, nanos);
   }
 
   /// Removes identity headers and the route's own headers from a request's trailers, which some
   /// servers merge with its headers.
   public void removeForgedTrailers(RoutedRequest<T> visit, HttpHeaders trailers) {
     IdentityHeaders.remove(trailers, visit.rule.identityHeaders::contains);
+    if (visit.id != null) {
+      RequestIds.remove(trailers);
+    }
     if (visit.rule.headers != null) {
       visit.rule.headers.removeReplaced(trailers);
     }
@@ -228,7 +234,7 @@ public final class Router<T> implements AutoCloseable {
         status -> status.equals(OK) ? authenticate(visit, request, client) : visit.answer(status);
     return verdict.isDone()
         ? then.apply(verdict.join())
-        : new RequestDecision.Later<>(verdict.thenApplyAsync(then, client.loop));
+        : new RequestDecision.Later<>(verdict.thenApplyAsync(then, client.loop), visit);
   }
 
   private RequestDecision<T> authenticate(

@@ -187,7 +187,6 @@ class GatewayCauseTest {
     assertThat(failures.getLast().getAge().getSeconds()).isGreaterThanOrEqualTo(360);
     front.skip(Duration.ofMinutes(5));
     assertThat(front.counters().getFailuresList()).hasSize(1);
-    assertThat(front.log).isEmpty();
   }
 
   private Socket post() throws IOException {

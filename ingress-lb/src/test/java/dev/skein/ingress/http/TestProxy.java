@@ -3,6 +3,7 @@ package dev.skein.ingress.http;
 import static dev.skein.ingress.http.Replicas.LOOPBACK;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.ingress.requestlog.RequestLine;
 import dev.skein.ingress.Await;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.socket.StreamServer;
@@ -252,8 +253,8 @@ final class TestProxy implements HttpProxy.Listener {
   }
 
   @Override
-  public void accessLog(String line) {
-    log.add(line);
+  public void logRequest(RequestLine line) {
+    log.add(line.toString());
   }
 
   void close() {

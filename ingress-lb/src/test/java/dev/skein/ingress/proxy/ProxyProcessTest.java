@@ -166,6 +166,9 @@ class ProxyProcessTest {
     Await.until(
         "the access log has a line",
         () -> directory.path().resolve("log/access.log").toFile().length() > 0);
+    assertThat(directory.requestLog().serviceIds()).hasSize(1);
+    var segment = directory.requestLog().segments(directory.requestLog().serviceIds().getFirst());
+    assertThat(segment.getFirst().path()).content().contains("\"request_id\":\"");
 
     assertThat(requests(mesh)).isEqualTo(1);
     // The messages' descriptors would take a tenth of its memory.

@@ -145,6 +145,7 @@ public final class RouteCheck {
             .setTargetPort(route.getTargetPort())
             .setTls(tls);
     var rest = route.toBuilder().clearAllow().clearMaxRate().clearIdleTimeout().clearFromLabel();
+    rest.clearNoRequestLog();
     require(
         tls != RouteTls.ROUTE_TLS_PASSTHROUGH || rest.build().equals(plain.build()),
         "with tls=passthrough the nodes see no HTTP: such a route has no path, and no options but"

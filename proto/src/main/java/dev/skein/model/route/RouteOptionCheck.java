@@ -62,6 +62,9 @@ final class RouteOptionCheck {
           "user-header can't be Host, Authorization or Cookie");
     }
     require(!route.getAddSlash() || !route.getPath().isEmpty(), "add-slash needs a path");
+    require(
+        !route.getAccessLog() || !route.getNoRequestLog(),
+        "AccessLog and NoRequestLog exclude each other: set only one");
     if (route.hasRedirect()) {
       checkRedirect(route);
     }
@@ -123,7 +126,7 @@ final class RouteOptionCheck {
         "redirect-status must be 301, 302, 307 or 308");
     var rest = route.toBuilder().clearHost().clearPath().clearFromLabel().clearRedirect();
     rest.clearTls().clearCertificateSecret().clearAllowHttp().clearAllow().clearMaxRate();
-    rest.clearAccessLog().clearResponseHeaders().clearHsts().clearCors();
+    rest.clearAccessLog().clearNoRequestLog().clearResponseHeaders().clearHsts().clearCors();
     require(
         rest.build().getSerializedSize() == 0
             && !route.getCorsList().contains(Routes.CORS_REPLICAS),

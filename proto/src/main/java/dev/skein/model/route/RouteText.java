@@ -269,7 +269,7 @@ public final class RouteText {
       case "idle-timeout" -> route.setIdleTimeout(duration(value));
       case "allow" -> route.addAllow(value);
       case "basic-auth" -> route.setBasicAuthSecret(value);
-      case "access-log" -> route.setAccessLog(isOn(key, value));
+      case "access-log" -> route.setAccessLog(isOn(key, value)).setNoRequestLog(!isOn(key, value));
       case "redirect" -> route.getRedirectBuilder().setTo(value);
       case "redirect-status" -> route.getRedirectBuilder().setStatus(number(key, value, 301, 308));
       case "request-header" -> route.addRequestHeaders(header(key, value));
@@ -383,6 +383,7 @@ public final class RouteText {
     route.getAllowList().forEach(clients -> add(text, true, "allow=" + clients));
     add(text, !route.getBasicAuthSecret().isEmpty(), "basic-auth=" + route.getBasicAuthSecret());
     add(text, route.getAccessLog(), "access-log");
+    add(text, route.getNoRequestLog(), "access-log=false");
     addHeaders(text, "request-header=", route.getRequestHeadersList());
     addHeaders(text, "response-header=", route.getResponseHeadersList());
     var age = route.getHsts();

@@ -128,7 +128,8 @@ public final class Routes {
             .setTargetPort(route.getTargetPort())
             .setTls(route.getTls())
             .setCertificateSecret(route.getCertificateSecret())
-            .setAllowHttp(route.getAllowHttp());
+            .setAllowHttp(route.getAllowHttp())
+.setNoRequestLog(route.getNoRequestLog());
     return route.getTls() == RouteTls.ROUTE_TLS_PASSTHROUGH
         ? closed.addAllow(NOBODY).build()
         : closed.setMaintenance(RouteMaintenance.newBuilder().setOn(true)).build();

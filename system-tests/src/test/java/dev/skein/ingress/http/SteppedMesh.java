@@ -1,5 +1,6 @@
 package dev.skein.ingress.http;
 
+import dev.skein.ingress.requestlog.RequestLine;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.socket.StreamServer;
 import dev.skein.proto.v1.MeshEndpoint;
@@ -86,7 +87,7 @@ public final class SteppedMesh implements AutoCloseable {
     public void waiting(String serviceId) {}
 
     @Override
-    public void accessLog(String line) {}
+    public void logRequest(RequestLine line) {}
   }
 
   /// Stands still until the event loop shuts down, which waits for time to pass.

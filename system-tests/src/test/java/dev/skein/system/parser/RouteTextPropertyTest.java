@@ -31,6 +31,7 @@ class RouteTextPropertyTest extends ParserProperties {
           "allow=::1",
           "basic-auth=staff",
           "access-log",
+          "access-log=false",
           "request-header=Host:inner.test:8080",
           "response-header=Server:",
           "\"response-header=Link: <a>; rel=\"\"x\"\", <b>\"",

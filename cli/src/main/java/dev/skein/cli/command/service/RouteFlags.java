@@ -32,7 +32,7 @@ final class RouteFlags {
                   + " host=,path=,port=; both also take tls=acme|internal|passthrough|off,"
                   + " certificate=SECRET, strip-prefix, allow-http, h2c, sticky[=COOKIE],"
                   + " max-body=SIZE, max-rate=N, response-timeout=, idle-timeout=, allow=CIDR,"
-                  + " basic-auth=SECRET, access-log, redirect=TARGET, redirect-status=,"
+                  + " basic-auth=SECRET, access-log[=false], redirect=TARGET, redirect-status=,"
                   + " request-header=NAME:VALUE, response-header=NAME:VALUE, hsts[=AGE],"
                   + " cors[=ORIGIN], compress, https, maintenance[=SECRET],"
                   + " maintenance-allow=CIDR, forward-auth=HOST[/PATH], auth-header=NAME,"
@@ -144,7 +144,7 @@ final class RouteFlags {
   }
 
   static JsonObject json(Route route) {
-    if (Routes.hasAdvancedOptions(route)) {
+    if (Routes.hasAdvancedOptions(route) || route.getNoRequestLog()) {
       return ProtoJson.toJson(route);
     }
     JsonObject json = new JsonObject();

@@ -66,6 +66,7 @@ final class AllowedFields {
           Route max_body_bytes max_rate response_timeout idle_timeout allow basic_auth_secret
           Route access_log from_label redirect request_headers response_headers hsts cors
           Route maintenance forward_auth https compress prefer_local user_header add_slash
+          Route no_request_log
           RouteForwardAuth address headers sign_in
           RouteHeader name value
           RouteMaintenance page_secret allow on

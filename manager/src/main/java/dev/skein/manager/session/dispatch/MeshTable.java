@@ -2,6 +2,7 @@ package dev.skein.manager.session.dispatch;
 
 import static java.util.stream.Collectors.toSet;
 
+import dev.skein.manager.stack.state.Commits;
 import dev.skein.common.time.Times;
 import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.manager.route.state.ClusterRoutes;
@@ -305,7 +306,7 @@ final class MeshTable {
       var node = state.node(task.getNodeId());
       if (isVisible(task) && !reach(node).isEmpty()) {
         var isReady = TaskStates.wantsToRun(task) && !isUnhealthy(task.getStatus());
-        mesh.addEndpoints(endpoint(state, task, ports).setDraining(!isReady));
+        mesh.addEndpoints(endpoint(state, mesh, task, ports).setDraining(!isReady));
         if (isReady) {
           ready.add(task.getId());
         }
@@ -326,7 +327,7 @@ final class MeshTable {
     // Beside their own successors they stay as draining, so that their requests can end.
     if (unattended.stream().map(Task::getStandbyFor).collect(toSet()).containsAll(ready)) {
       for (var task : unattended) {
-        mesh.addEndpoints(endpoint(state, task, ports).setDraining(!ready.isEmpty()));
+        mesh.addEndpoints(endpoint(state, mesh, task, ports).setDraining(!ready.isEmpty()));
       }
     } else {
       lost.addAll(unattended);
@@ -335,13 +336,14 @@ final class MeshTable {
     lost.stream()
         .filter(task -> ready.isEmpty() || !LostTasks.isIrreplaceable(state, task))
         .limit(LOST_ENDPOINTS_MAX)
-        .forEach(task -> mesh.addLostEndpoints(endpoint(state, task, ports)));
+        .forEach(task -> mesh.addLostEndpoints(endpoint(state, mesh, task, ports)));
   }
 
   private static MeshEndpoint.Builder endpoint(
-      ClusterState state, Task task, Function<Task, List<PortConfig>> ports) {
+      ClusterState state, MeshService.Builder service, Task task, Function<Task, List<PortConfig>> ports) {
     return MeshEndpoint.newBuilder()
         .setTaskId(task.getId())
+        .setCommit(service.getRoutesCount() == 0 ? "" : Commits.of(state, task))
         .setAddr(Objects.requireNonNull(state.node(task.getNodeId())).getStatus().getAddr())
         .addAllPorts(ports.apply(task));
   }

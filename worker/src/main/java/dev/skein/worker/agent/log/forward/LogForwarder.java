@@ -1,5 +1,10 @@
 package dev.skein.worker.agent.log.forward;
 
+import dev.skein.ingress.process.ProxyDirectory;
+import java.time.InstantSource;
+import java.util.List;
+import java.util.ArrayList;
+import java.util.function.LongFunction;
 import dev.skein.common.time.Backoff;
 import dev.skein.common.time.Wakeup;
 import dev.skein.proto.v1.LogSettings;
@@ -13,7 +18,8 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Sends the lines of a node's logs to the cluster's syslog receiver, each at least once.
+/// Sends the lines of a node's logs to the cluster's syslog receiver, each at least once. These
+/// are the logs of tasks, and the requests of routes that set `access-log`.
 ///
 /// It reads the logs' files, so a receiver delays no task. Each connection carries one batch, which
 /// is sent again unless the receiver confirms it. A thread runs only while a receiver is set.
@@ -49,15 +55,18 @@ public final class LogForwarder implements AutoCloseable {
   private boolean closed;
   // Owned by the thread.
   private final UnsentLines unsent;
+  private final UnsentRequests requests;
   private long batchBytes = BATCH_BYTES_MIN;
   private String unreadable = "";
+  private boolean requestsFirst;
 
   /// @param host the node's host name
   /// @param authorities the file with the CAs that the node trusts
   public LogForwarder(
-      LogStore store, String host, String nodeId, Path authorities, LongSupplier nanoTime) {
+      LogStore store, ProxyDirectory proxy, String host, String nodeId, Path authorities, InstantSource clock, LongSupplier nanoTime) {
     this.authorities = authorities;
     unsent = new UnsentLines(store);
+    requests = new UnsentRequests(proxy.requestLog(), proxy.forwardedRequests(), clock);
     records = new SyslogRecords(host, nodeId);
     this.nanoTime = nanoTime;
   }
@@ -95,7 +104,7 @@ public final class LogForwarder implements AutoCloseable {
     LogSettings tried = null;
     for (var now = next(); now != null; now = next()) {
       // A new receiver is tried even without lines, so that a mistake shows at once.
-      if (now.equals(tried) && error.isEmpty() && unsent.waiting().isEmpty()) {
+      if (now.equals(tried) && error.isEmpty() && waiting().isEmpty()) {
         reconfigured.pause(LOOK_AGAIN);
         continue;
       }
@@ -116,6 +125,7 @@ public final class LogForwarder implements AutoCloseable {
   private String sendBatch(LogSettings to) {
     var began = nanoTime.getAsLong();
     unreadable = "";
+    requestsFirst = !requestsFirst;
     var out = new SyslogConnection();
     try (out) {
       connection = out;
@@ -123,12 +133,14 @@ public final class LogForwarder implements AutoCloseable {
       fill(out, to);
       out.confirm();
       unsent.confirm();
+requests.confirm();
       var quick = nanoTime.getAsLong() - began < SyslogConnection.LIFETIME.toNanos() / 4;
       batchBytes =
           Math.clamp(quick ? batchBytes * 2 : batchBytes / 2, BATCH_BYTES_MIN, BATCH_BYTES_MAX);
       return unreadable;
     } catch (IOException | RuntimeException e) {
       unsent.rewind();
+requests.rewind();
       batchBytes = BATCH_BYTES_MIN;
       return out.reason(e);
     }
@@ -140,8 +152,8 @@ public final class LogForwarder implements AutoCloseable {
     var left = batchBytes;
     while (true) {
       var before = left;
-      for (var log : unsent.waiting()) {
-        var batch = take(log, Math.min(left, TURN_BYTES));
+      for (var log : waiting()) {
+        var batch = log.apply(Math.min(left, TURN_BYTES));
         out.write(batch);
         left -= batch.length;
         if (left <= 0 || nanoTime.getAsLong() - end >= 0 || !to.equals(settings)) {
@@ -155,6 +167,34 @@ public final class LogForwarder implements AutoCloseable {
         reconfigured.pause(LOOK_AGAIN);
       }
     }
+  }
+
+  /// For each log that may have unsent lines, a function that takes about so many bytes of records.
+  private List<LongFunction<byte[]>> waiting() {
+    var logs = new ArrayList<LongFunction<byte[]>>();
+    unsent.waiting().forEach(log -> logs.add(bytesMax -> take(log, bytesMax)));
+    var backlogs = new ArrayList<LongFunction<byte[]>>();
+    try {
+      requests.waiting().forEach(each -> backlogs.add(bytesMax -> take(each, bytesMax)));
+    } catch (IOException e) {
+      backlogs.add(_ -> requestsUnreadable(e));
+    }
+    // The two kinds take turns at being first, so that neither can fill every batch.
+    logs.addAll(requestsFirst ? 0 : logs.size(), backlogs);
+    return logs;
+  }
+
+  private byte[] take(UnsentRequests.Backlog backlog, long bytesMax) {
+    try {
+      return records.ofRequests(requests.take(backlog, bytesMax));
+    } catch (IOException e) {
+      return requestsUnreadable(e);
+    }
+  }
+
+  private byte[] requestsUnreadable(IOException cause) {
+    unreadable = "the request log can't be read: " + cause;
+    return new byte[0];
   }
 
   /// A log that can't be read does not hold up the others.

@@ -2,6 +2,8 @@ package dev.skein.worker.agent.log.forward;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
+import java.time.Instant;
+import java.util.HashMap;
 import dev.skein.model.log.LogSearches;
 import dev.skein.proto.v1.LogOrigin;
 import dev.skein.worker.runtime.log.LogEntry;
@@ -24,34 +26,63 @@ record SyslogRecords(String host, String nodeId) {
   /// Room for the mark of a part, and for the end of a character or an escape.
   private static final int RESERVE_BYTES = 16;
 
+  // The facility is "user", and the severity "informational" or "error".
+  private static final String INFO = "<14>1";
+  private static final String ERROR = "<11>1";
+
   /// The records of a task's lines. A long line takes several, and all but the last have `+` after
   /// the stream's name.
   byte[] of(LogOrigin origin, List<LogEntry> entries) {
     var service = origin.getServiceName();
     var task = LogSearches.taskName(service, origin.getSlot(), nodeId) + "." + origin.getTaskId();
-    var names = String.join(" ", field(host, 255), field(service, 48), field(task, 128));
+    var names = names(service, task);
     var records = new ByteArrayOutputStream();
-    var text = new ByteArrayOutputStream();
     for (var entry : entries) {
-      // The facility is "user", and the severity "informational" or "error".
-      var priority = entry.stream() == LogStream.STDOUT ? "<14>1" : "<11>1";
-      var time = entry.at().truncatedTo(ChronoUnit.MICROS).toString();
-      var header = String.join(" ", priority, time, names, entry.stream().fileName());
-      var room = BYTES_MAX - RESERVE_BYTES - header.length();
-      for (var each : entry.bytes().toByteArray()) {
-        var inCharacter = (each & 0xC0) == 0x80 && text.size() < room + 3;
-        if (text.size() >= room && !inCharacter) {
-          write(header + "+", text, records);
-        }
-        if ((each >= 0 && each < ' ' && each != '\t') || each == 0x7F) {
-          text.writeBytes("#%03o".formatted(each).getBytes(US_ASCII));
-        } else {
-          text.write(each);
-        }
-      }
-      write(entry.partial() ? header + "+" : header, text, records);
+      var priority = entry.stream() == LogStream.STDOUT ? INFO : ERROR;
+      var header = header(priority, entry.at(), names, entry.stream().fileName());
+      split(header, entry.bytes().toByteArray(), entry.partial(), records);
     }
     return records.toByteArray();
+  }
+
+  /// The records of lines of the request log.
+  byte[] ofRequests(List<UnsentRequests.Line> lines) {
+    var records = new ByteArrayOutputStream();
+    var names = new HashMap<String, String>();
+    for (var line : lines) {
+      var sender = names.computeIfAbsent(line.service(), service -> names(service, "proxy"));
+      var header = header(INFO, line.time(), sender, "request");
+      split(header, line.text().getBytes(US_ASCII), false, records);
+    }
+    return records.toByteArray();
+  }
+
+  private String names(String service, String process) {
+    return String.join(" ", field(host, 255), field(service, 48), field(process, 128));
+  }
+
+  private static String header(String priority, Instant time, String names, String messageId) {
+    return String.join(
+        " ", priority, time.truncatedTo(ChronoUnit.MICROS).toString(), names, messageId);
+  }
+
+  /// Writes a line as one or more records.
+  private static void split(
+      String header, byte[] line, boolean partial, ByteArrayOutputStream records) {
+    var text = new ByteArrayOutputStream();
+    var room = BYTES_MAX - RESERVE_BYTES - header.length();
+    for (var each : line) {
+      var inCharacter = (each & 0xC0) == 0x80 && text.size() < room + 3;
+      if (text.size() >= room && !inCharacter) {
+        write(header + "+", text, records);
+      }
+      if ((each >= 0 && each < ' ' && each != '\t') || each == 0x7F) {
+        text.writeBytes("#%03o".formatted(each).getBytes(US_ASCII));
+      } else {
+        text.write(each);
+      }
+    }
+    write(partial ? header + "+" : header, text, records);
   }
 
   /// Writes one record without structured data, and empties `text`.

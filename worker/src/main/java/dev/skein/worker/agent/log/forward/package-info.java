@@ -1,4 +1,4 @@
-/// Forwards the tasks' lines to a syslog receiver.
+/// Forwards the lines of tasks and the requests of routes to a syslog receiver.
 @NullMarked
 package dev.skein.worker.agent.log.forward;
 

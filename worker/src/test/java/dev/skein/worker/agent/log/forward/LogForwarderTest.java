@@ -4,6 +4,12 @@ import static dev.skein.worker.runtime.log.LogStream.STDERR;
 import static dev.skein.worker.runtime.log.LogStream.STDOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.ingress.process.ProxyDirectory;
+import java.time.InstantSource;
+import java.time.Instant;
+import dev.skein.ingress.requestlog.RequestLog;
+import dev.skein.ingress.requestlog.RequestLine;
+import dev.skein.ingress.requestlog.LogDestination;
 import dev.skein.common.time.Wait;
 import dev.skein.proto.v1.LogSettings;
 import dev.skein.testing.Rsyslog;
@@ -46,10 +52,16 @@ final class LogForwarderTest {
   private LogForwarder forwarder() {
     return new LogForwarder(
         node.store(),
+        proxy(),
         "w 1",
         "n1",
         directory.resolve("bundle.pem"),
+        InstantSource.system(),
         () -> System.nanoTime() * SPEED);
+  }
+
+  private ProxyDirectory proxy() {
+    return new ProxyDirectory(directory.resolve("proxy"), directory);
   }
 
   @AfterEach
@@ -104,6 +116,37 @@ final class LogForwarderTest {
     forwarder.configure(settings);
 
     await("the line has come", () -> texts().contains("line"));
+  }
+
+  @Test
+  void onlyTheRequestsOfRoutesWithAccessLogAreForwardedAndOnlyOnce() throws Exception {
+    var settings = serve(false);
+    var log = RequestLog.start(proxy().requestLog().directory().getParent(), InstantSource.system());
+    request(log, false, "/private");
+    request(log, true, "/first");
+    forwarder.configure(settings);
+    await("the position is stored", () -> Files.exists(proxy().forwardedRequests()));
+    forwarder.close();
+
+    request(log, true, "/second");
+    forwarder = forwarder();
+    forwarder.configure(settings);
+
+    await("the second has come", () -> texts().toString().contains("/second"));
+    assertThat(rsyslog.records())
+        .satisfiesExactly(
+            first -> assertThat(first).contains("|shop_web|proxy|request|", "\"path\":\"/first\""),
+            second -> assertThat(second).contains("/second"));
+  }
+
+  private static void request(RequestLog log, boolean exported, String path) {
+    var line = new RequestLine();
+    line.begin(new LogDestination("id", exported), Instant.now());
+    line.text(RequestLine.Field.PATH, path);
+    line.text(RequestLine.Field.SERVICE, "shop_web");
+    line.end();
+    log.add(line);
+    log.flush();
   }
 
   @Test

@@ -1,12 +1,12 @@
 package dev.skein.worker;
 
-import dev.skein.ingress.requestlog.RequestLogExpiry;
 import dev.skein.common.crypto.SystemAuthorities;
 import dev.skein.common.net.NumericAddress;
 import dev.skein.host.file.DiskCaches;
 import dev.skein.host.net.Namespace;
 import dev.skein.host.oci.NodeImages;
 import dev.skein.host.process.Threads;
+import dev.skein.ingress.requestlog.RequestLogExpiry;
 import dev.skein.metrics.Metrics;
 import dev.skein.model.network.Networks;
 import dev.skein.overlay.HostTaskNetwork;

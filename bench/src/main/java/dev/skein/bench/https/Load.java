@@ -61,7 +61,9 @@ enum Load {
         + switch (this) {
           case PLAIN -> wrk + "-c64 http://SITE" + proxy.path();
           case TLS -> wrk + "-c64 https://SITE" + proxy.path();
-          case H2 -> h2load + " --npn-list=h2 -c8 -m8 -D%d https://SITE%s".formatted(seconds, proxy.path());
+          case H2 ->
+              h2load
+                  + " --npn-list=h2 -c8 -m8 -D%d https://SITE%s".formatted(seconds, proxy.path());
           case HANDSHAKE ->
               h2load + " --h1 -c%1$d -n%1$d https://SITE/".formatted(HANDSHAKES_AT_ONCE);
           case BULK -> wrk + "-c4 https://SITE/bulk";

@@ -1,6 +1,5 @@
 package dev.skein.ingress.http;
 
-import java.util.Map;
 import dev.skein.ingress.balance.AllowedClients;
 import dev.skein.ingress.balance.EndpointPool;
 import dev.skein.ingress.balance.RateLimit;
@@ -11,6 +10,7 @@ import dev.skein.proto.v1.PortOptions;
 import dev.skein.proto.v1.Route;
 import java.net.InetAddress;
 import java.util.Arrays;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLongArray;

@@ -5,8 +5,8 @@ import dev.skein.ingress.route.RoutedRequest;
 import io.netty.handler.codec.http.HttpResponseStatus;
 import org.jspecify.annotations.Nullable;
 
-/// Enters an [Exchange] in its service's counters and in the request log. The methods are static, so
-/// that a request needs no further object.
+/// Enters an [Exchange] in its service's counters and in the request log. The methods are static,
+/// so that a request needs no further object.
 final class ExchangeAccounting {
   private ExchangeAccounting() {}
 

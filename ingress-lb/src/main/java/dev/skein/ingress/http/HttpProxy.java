@@ -1,7 +1,7 @@
 package dev.skein.ingress.http;
 
-import dev.skein.ingress.requestlog.RequestLine;
 import dev.skein.ingress.MeshConfig;
+import dev.skein.ingress.requestlog.RequestLine;
 import dev.skein.ingress.socket.StreamServer;
 import dev.skein.proto.v1.ProxyCounts;
 import dev.skein.proto.v1.ProxyUpdate;

@@ -185,7 +185,7 @@ final class ProxyTable {
               limit(
                   route.hasResponseTimeout(), route.getResponseTimeout(), Routes.RESPONSE_TIMEOUT),
               limit(route.hasIdleTimeout(), route.getIdleTimeout(), Routes.IDLE_TIMEOUT),
- commits);
+              commits);
       keep(Routes.address(route), 0, settings, before, after);
     }
     for (var port : spec.getPortsList()) {
@@ -198,7 +198,7 @@ final class ProxyTable {
               hold,
               Long.MAX_VALUE,
               Long.MAX_VALUE,
- Map.of());
+              Map.of());
       var target = keep(number, number, settings, before, after);
       ports.merge(
           number,

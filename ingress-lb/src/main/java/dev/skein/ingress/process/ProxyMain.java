@@ -1,6 +1,5 @@
 package dev.skein.ingress.process;
 
-import dev.skein.ingress.requestlog.RequestLog;
 import com.google.protobuf.UnknownFieldSet;
 import dev.skein.common.time.RealTime;
 import dev.skein.common.time.Wait;
@@ -8,6 +7,7 @@ import dev.skein.common.time.Wakeup;
 import dev.skein.host.libc.Libc;
 import dev.skein.ingress.MeshConfig;
 import dev.skein.ingress.http.HttpProxy;
+import dev.skein.ingress.requestlog.RequestLog;
 import dev.skein.proto.v1.ProxyHello;
 import dev.skein.proto.v1.ProxyOrder;
 import dev.skein.proto.v1.ProxyReport;

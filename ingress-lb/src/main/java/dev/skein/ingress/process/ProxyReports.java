@@ -1,8 +1,8 @@
 package dev.skein.ingress.process;
 
+import dev.skein.ingress.http.HttpProxy;
 import dev.skein.ingress.requestlog.RequestLine;
 import dev.skein.ingress.requestlog.RequestLog;
-import dev.skein.ingress.http.HttpProxy;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.ProxyReport;
 import java.util.ArrayList;

@@ -53,7 +53,8 @@ final class AccessLog {
         if (mayBeTorn && isTorn()) {
           out.write(ByteBuffer.wrap(new byte[] {'\n'}));
         }
-        // One write unless the disk is full, so that another proxy's lines don't end up within these.
+        // One write unless the disk is full, so that another proxy's lines don't end up within
+        // these.
         for (var lines = ByteBuffer.wrap(buffer.toByteArray()); lines.hasRemaining(); ) {
           out.write(lines);
         }

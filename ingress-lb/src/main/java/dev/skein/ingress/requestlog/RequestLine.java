@@ -39,17 +39,14 @@ public final class RequestLine {
     REQUEST_ID("request_id"),
     COMMIT("commit");
 
-    private final String key;
+    /// With its punctuation.
+    @SuppressWarnings("ImmutableEnumChecker") // It is only copied.
+    private final byte[] key;
 
-    Field(String key) {
-      this.key = key;
+    Field(String name) {
+      key = (",\"" + name + "\":").getBytes(US_ASCII);
     }
   }
-
-  private static final byte[][] KEYS =
-      Arrays.stream(Field.values())
-          .map(field -> ascii(",\"" + field.key + "\":"))
-          .toArray(byte[][]::new);
 
   LogDestination destination = new LogDestination("", false);
   long micros;
@@ -69,7 +66,7 @@ public final class RequestLine {
 
   /// Adds a string, or JSON's null.
   public void text(Field field, @Nullable String value) {
-    append(KEYS[field.ordinal()]);
+    append(field.key);
     if (value == null) {
       append(NULL);
       return;
@@ -110,7 +107,7 @@ public final class RequestLine {
 
   /// Adds a number that is not negative.
   public void number(Field field, long value) {
-    append(KEYS[field.ordinal()]);
+    append(field.key);
     reserve(NUMBER_BYTES_MAX);
     int digits = 1;
     for (long rest = value; rest >= 10; rest /= 10) {

@@ -134,7 +134,7 @@ public final class RequestLog {
     for (var queue = oldest(batch); queue != null; queue = oldest(batch)) {
       queue.moveTo(writer(queue.destination()));
     }
-    for (var destination : overflow.keySet()) {
+    for (var destination : List.copyOf(overflow.keySet())) {
       writer(destination).dropped(overflow.remove(destination));
       warn("the request log loses lines: the disk is too slow");
     }

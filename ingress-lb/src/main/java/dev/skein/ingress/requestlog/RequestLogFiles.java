@@ -23,9 +23,9 @@ import java.util.regex.Pattern;
 ///
 /// `FIRST` is the time of the segment's first line, in microseconds since 1970. Times never
 /// decrease within a segment, nor from one segment of a writer to its next. Segments of different
-/// writers can overlap, because two proxies run during an upgrade, and a proxy has a second
-/// writer for the routes that set `access-log`. A segment is only appended to,
-/// and only by the proxy that created it. It is never renamed, but may be deleted at any time.
+/// writers can overlap, because two proxies run during an upgrade, and a proxy has a second writer
+/// for the routes that set `access-log`. A segment is only appended to, and only by the proxy that
+/// created it. It is never renamed, but may be deleted at any time.
 ///
 /// The proxy's user owns these files, so the daemon follows no symbolic link among them.
 public record RequestLogFiles(Path directory) {
@@ -90,7 +90,8 @@ public record RequestLogFiles(Path directory) {
     paths.sort(Comparator.reverseOrder());
     for (var path : paths) {
       var name = SEGMENT.matcher(String.valueOf(path.getFileName()));
-      long bytes = name.matches() && name.group(2).startsWith(writerPrefix) ? regularSize(path) : -1;
+      long bytes =
+          name.matches() && name.group(2).startsWith(writerPrefix) ? regularSize(path) : -1;
       if (bytes >= 0) {
         var first = RequestLogFormat.instant(Long.parseLong(name.group(1)));
         var limit = first.plus(SEGMENT_SPAN);

@@ -1,9 +1,9 @@
 package dev.skein.ingress.requestlog;
 
-import java.time.temporal.ChronoUnit;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
+import java.time.temporal.ChronoUnit;
 
 /// The lines of the request log. Each is a JSON object in ASCII, without white space between its
 /// tokens, and ends with a newline. A last line without one is being written, or was torn by a

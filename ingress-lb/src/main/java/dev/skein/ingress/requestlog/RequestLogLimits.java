@@ -7,7 +7,7 @@ import java.time.Duration;
 /// @param segmentBytes the size from which a segment gets a successor
 /// @param lowDiskBytes what the log may use even within the disk reserve
 /// @param queueBytes the lines that may wait in memory for a slow disk
-record RequestLogLimits(
+public record RequestLogLimits(
     long segmentBytes,
     long serviceBytes,
     long nodeBytes,

@@ -30,7 +30,8 @@ final class SegmentWriter {
 
   private static final int BUFFER_BYTES = 64 << 10;
   private static final long MICROS_PER_SECOND = 1_000_000;
-  private static final long SPAN_MICROS = TimeUnit.MICROSECONDS.convert(RequestLogFiles.SEGMENT_SPAN);
+  private static final long SPAN_MICROS =
+      TimeUnit.MICROSECONDS.convert(RequestLogFiles.SEGMENT_SPAN);
   private static final int PREFIX_BYTES = RequestLogFormat.TIME_PREFIX.length();
   private static final int HEAD_BYTES = PREFIX_BYTES + RequestLogFormat.TIME_LENGTH;
   private static final int FRACTION_DIGITS = 6;

@@ -20,5 +20,6 @@ public sealed interface RequestDecision<T>
       implements RequestDecision<T> {}
 
   /// A password is being checked. One of the other decisions follows on the client's event loop.
-  record Later<T>(CompletableFuture<RequestDecision<T>> decision, RoutedRequest<T> visit) implements RequestDecision<T> {}
+  record Later<T>(CompletableFuture<RequestDecision<T>> decision, RoutedRequest<T> visit)
+      implements RequestDecision<T> {}
 }

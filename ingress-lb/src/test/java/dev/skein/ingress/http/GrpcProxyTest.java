@@ -5,8 +5,10 @@ import static dev.skein.ingress.http.TestProxy.endpoint;
 import static dev.skein.ingress.http.TestProxy.service;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.google.protobuf.StringValue;
+import dev.skein.ingress.Await;
 import dev.skein.proto.v1.MeshEndpoint;
 import dev.skein.proto.v1.Route;
 import io.grpc.CallOptions;
@@ -99,6 +101,15 @@ class GrpcProxyTest {
       }
     }
     return failures;
+  }
+
+  @Test
+  void aCallHasTheIdOfItsLogLine() {
+    var key = Metadata.Key.of("x-request-id", Metadata.ASCII_STRING_MARSHALLER);
+    var failure = catchThrowableOfType(StatusRuntimeException.class, () -> unary("fail"));
+    Await.until("it is logged", () -> !front.log.isEmpty());
+    assertThat(front.log.element())
+        .contains("\"request_id\":\"" + failure.getTrailers().get(key) + "\"");
   }
 
   @Test

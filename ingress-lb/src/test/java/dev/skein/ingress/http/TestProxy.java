@@ -3,9 +3,9 @@ package dev.skein.ingress.http;
 import static dev.skein.ingress.http.Replicas.LOOPBACK;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.ingress.requestlog.RequestLine;
 import dev.skein.ingress.Await;
 import dev.skein.ingress.MeshConfig;
+import dev.skein.ingress.requestlog.RequestLine;
 import dev.skein.ingress.socket.StreamServer;
 import dev.skein.proto.v1.HttpCounters;
 import dev.skein.proto.v1.MeshEndpoint;

@@ -57,7 +57,7 @@ class ToleranceTest {
       })
   void anIrregularAnswerIsWrittenAnew(String answer) throws IOException {
     answer(answer);
-    assertThat(client.rest())
+    assertThat(client.rest().replaceFirst("X-Request-Id: .*\r\n", ""))
         .isEqualToIgnoringCase(
             "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nok");
   }

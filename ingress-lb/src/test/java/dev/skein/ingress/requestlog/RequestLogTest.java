@@ -89,7 +89,8 @@ final class RequestLogTest {
 
   private List<String> paths(String service) throws IOException {
     return lines(service).stream()
-        .map(line -> line.has("path") ? line.get("path").getAsString() : "gap " + line.get("dropped"))
+        .map(line ->
+            line.has("path") ? line.get("path").getAsString() : "gap " + line.get("dropped"))
         .toList();
   }
 
@@ -103,10 +104,13 @@ final class RequestLogTest {
     var line = new RequestLine();
     for (int i = 0; i < 300; i++) {
       var text = new StringBuilder();
-      random.ints(random.nextInt(1_500), 0, i % 2 == 0 ? 128 : 0xD000).forEach(text::appendCodePoint);
+      random
+          .ints(random.nextInt(1_500), 0, i % 2 == 0 ? 128 : 0xD000)
+          .forEach(text::appendCodePoint);
       long micros = random.nextLong(1L << (1 + i % 40));
       line.begin(new LogDestination("web", false), now);
-      List.of(Field.METHOD, Field.PATH, Field.USER_AGENT).forEach(it -> line.text(it, text.toString()));
+      List.of(Field.METHOD, Field.PATH, Field.USER_AGENT)
+          .forEach(it -> line.text(it, text.toString()));
       line.millis(Field.DURATION, micros * 1_000);
       line.end();
 
@@ -114,7 +118,9 @@ final class RequestLogTest {
       assertThat(json.get("path").getAsString())
           .isEqualTo(text.length() > 1_024 ? text.substring(0, 1_024) + "..." : text.toString());
       assertThat(json.get("duration_ms").getAsDouble()).isEqualTo(micros / 1e3);
-      assertThat(line.toString()).matches("[ -~]*").hasSizeLessThan(RequestLogFormat.LINE_BYTES_MAX);
+      assertThat(line.toString())
+          .matches("[ -~]*")
+          .hasSizeLessThan(RequestLogFormat.LINE_BYTES_MAX);
     }
   }
 
@@ -124,7 +130,9 @@ final class RequestLogTest {
     for (var name : List.of("/a", "/b", "/c")) {
       var destination = new LogDestination("web", false);
       Runnable work =
-          () -> IntStream.range(0, 10_000).forEach(i -> add(destination, now.plusNanos(i * 1_000L), name + i));
+          () ->
+              IntStream.range(0, 10_000)
+                  .forEach(i -> add(destination, now.plusNanos(i * 1_000L), name + i));
       loops.add(Thread.ofPlatform().start(work));
     }
     while (loops.stream().anyMatch(Thread::isAlive)) {
@@ -149,7 +157,8 @@ final class RequestLogTest {
     assertThat(lines("web"))
         .hasSize(5)
         .allSatisfy(line -> {
-          long hours = Duration.between(start, Instant.parse(line.get("time").getAsString())).toHours();
+          long hours =
+              Duration.between(start, Instant.parse(line.get("time").getAsString())).toHours();
           assertThat(line.get("path").getAsString()).isEqualTo("/" + hours);
         });
   }
@@ -253,7 +262,9 @@ final class RequestLogTest {
     try (var all = Files.walk(directory)) {
       assertThat(all.skip(1).toList())
           .hasSize(4)
-          .allSatisfy(each -> assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(each))).endsWith("------"));
+          .allSatisfy(each ->
+              assertThat(PosixFilePermissions.toString(Files.getPosixFilePermissions(each)))
+                  .endsWith("------"));
     }
   }
 

@@ -43,7 +43,7 @@ class RouteOptionsTest extends RouterFixture {
     var headers = get("", "", sent).headers().remove("Host");
     var response = new DefaultHttpResponse(HttpVersion.HTTP_1_1, HttpResponseStatus.OK, headers);
     visit(request).answering(response, "task1");
-    return lines(headers);
+    return lines(headers.remove(RequestIds.HEADER));
   }
 
   private static List<String> lines(HttpHeaders headers) {

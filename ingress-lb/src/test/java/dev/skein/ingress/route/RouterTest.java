@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.gson.JsonParser;
+import dev.skein.ingress.requestlog.RequestLine;
 import dev.skein.proto.v1.MeshUpdate;
 import dev.skein.proto.v1.RouteTls;
 import dev.skein.proto.v1.RoutingConfig;
@@ -131,11 +132,12 @@ class RouterTest extends RouterFixture {
             .split(" ", -1)) {
       request.headers().add(name, "10.0.0.1");
     }
-    visit(request);
+    var id = visit(request).id;
     assertThat(request.headers().entries())
         .map(each -> each.getKey() + ": " + each.getValue())
         .containsExactlyInAnyOrder(
             "Host: a.test:81",
+            "X-Request-Id: " + id,
             "X-Forwarded-For: 192.0.2.1",
             "X-Real-IP: 192.0.2.1",
             "X-Forwarded-Proto: http",
@@ -220,9 +222,11 @@ class RouterTest extends RouterFixture {
   void aLogLineIsOneLineWithoutTheQuery() {
     serve("web", route("a.test", "/a").setStripPrefix(true));
     var agent = "x\"}\t\u0085\u2028";
-    var line =
-        visit(get("a.test", "/a/b?token=secret", "User-Agent: " + agent))
-            .logLine(Instant.EPOCH, 200, 5, "task1", null, null, nanos + 1_500_000);
+    var encoded = new RequestLine();
+    var outcome = new RoutedRequest.Outcome(200, 5, "task1", null, null, null);
+    visit(get("a.test", "/a/b?token=secret", "User-Agent: " + agent))
+        .describe(encoded, client, outcome, Instant.EPOCH, nanos + 1_500_000);
+    var line = encoded.toString();
     assertThat(line).matches("[ -~]+").doesNotContain("secret");
     var json = JsonParser.parseString(line).getAsJsonObject();
     assertThat(json.get("user_agent").getAsString()).isEqualTo(agent);

@@ -129,7 +129,7 @@ public final class Routes {
             .setTls(route.getTls())
             .setCertificateSecret(route.getCertificateSecret())
             .setAllowHttp(route.getAllowHttp())
-.setNoRequestLog(route.getNoRequestLog());
+            .setNoRequestLog(route.getNoRequestLog());
     return route.getTls() == RouteTls.ROUTE_TLS_PASSTHROUGH
         ? closed.addAllow(NOBODY).build()
         : closed.setMaintenance(RouteMaintenance.newBuilder().setOn(true)).build();

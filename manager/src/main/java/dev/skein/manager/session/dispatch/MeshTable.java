@@ -2,7 +2,6 @@ package dev.skein.manager.session.dispatch;
 
 import static java.util.stream.Collectors.toSet;
 
-import dev.skein.manager.stack.state.Commits;
 import dev.skein.common.time.Times;
 import dev.skein.manager.migration.state.OldDefaults;
 import dev.skein.manager.route.state.ClusterRoutes;
@@ -13,6 +12,7 @@ import dev.skein.manager.service.replica.UnattendedReplicas;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.session.feed.TableHistory;
 import dev.skein.manager.session.network.LostTasks;
+import dev.skein.manager.stack.state.Commits;
 import dev.skein.model.access.ApiToken;
 import dev.skein.model.network.FirewallExceptions;
 import dev.skein.model.network.HostFirewalls;
@@ -340,7 +340,10 @@ final class MeshTable {
   }
 
   private static MeshEndpoint.Builder endpoint(
-      ClusterState state, MeshService.Builder service, Task task, Function<Task, List<PortConfig>> ports) {
+      ClusterState state,
+      MeshService.Builder service,
+      Task task,
+      Function<Task, List<PortConfig>> ports) {
     return MeshEndpoint.newBuilder()
         .setTaskId(task.getId())
         .setCommit(service.getRoutesCount() == 0 ? "" : Commits.of(state, task))

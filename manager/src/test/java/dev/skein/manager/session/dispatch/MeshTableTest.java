@@ -49,6 +49,29 @@ class MeshTableTest {
   }
 
   @Test
+  void theEndpointOfARouteHasTheCommitOfItsTask() {
+    world.node(
+        "a",
+        node -> {
+          node.getStatusBuilder().setAddr("127.0.0.2");
+          return node;
+        });
+    world.create(World.replicated("web", 1).addRoutes(RouteText.parse("a.test:80"))).work();
+    var table = new MeshTable(world.state());
+    var service = world.service("web").toBuilder();
+    service.getCommitBuilder().setId("3f2a9c1d".repeat(5)).setDirty(true);
+    var set =
+        ChangeSets.of(world.now(), List.of(ChangeSets.update(Kinds.SERVICE, service.build())));
+    var before = world.state();
+    var applied = before.apply(before.index() + 1, List.of(set));
+    table.committed(new Commit(before.index() + 1, before, applied.state(), applied.changes()));
+
+    assertThat(table.complete().getFirst().getServices(0).getEndpointsList())
+        .extracting(MeshEndpoint::getCommit)
+        .containsExactly("3f2a9c1d-dirty");
+  }
+
+  @Test
   void aRemovedServicesHeldRouteReachesTheProxiesClosed() {
     var route = RouteText.parse("a.test/admin:80,basic-auth=users");
     var cluster = world.state().clusterOrEmpty().toBuilder().addHeldRoutes(route).build();

@@ -1,25 +1,25 @@
 package dev.skein.worker.agent.log.forward;
 
-import dev.skein.ingress.process.ProxyDirectory;
-import java.time.InstantSource;
-import java.util.List;
-import java.util.ArrayList;
-import java.util.function.LongFunction;
 import dev.skein.common.time.Backoff;
 import dev.skein.common.time.Wakeup;
+import dev.skein.ingress.process.ProxyDirectory;
 import dev.skein.proto.v1.LogSettings;
 import dev.skein.worker.agent.log.LogStore;
 import dev.skein.worker.agent.log.StoredLog;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.InstantSource;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Sends the lines of a node's logs to the cluster's syslog receiver, each at least once. These
-/// are the logs of tasks, and the requests of routes that set `access-log`.
+/// Sends the lines of a node's logs to the cluster's syslog receiver, each at least once. These are
+/// the logs of tasks, and the requests of routes that set `access-log`.
 ///
 /// It reads the logs' files, so a receiver delays no task. Each connection carries one batch, which
 /// is sent again unless the receiver confirms it. A thread runs only while a receiver is set.
@@ -63,7 +63,13 @@ public final class LogForwarder implements AutoCloseable {
   /// @param host the node's host name
   /// @param authorities the file with the CAs that the node trusts
   public LogForwarder(
-      LogStore store, ProxyDirectory proxy, String host, String nodeId, Path authorities, InstantSource clock, LongSupplier nanoTime) {
+      LogStore store,
+      ProxyDirectory proxy,
+      String host,
+      String nodeId,
+      Path authorities,
+      InstantSource clock,
+      LongSupplier nanoTime) {
     this.authorities = authorities;
     unsent = new UnsentLines(store);
     requests = new UnsentRequests(proxy.requestLog(), proxy.forwardedRequests(), clock);
@@ -133,14 +139,14 @@ public final class LogForwarder implements AutoCloseable {
       fill(out, to);
       out.confirm();
       unsent.confirm();
-requests.confirm();
+      requests.confirm();
       var quick = nanoTime.getAsLong() - began < SyslogConnection.LIFETIME.toNanos() / 4;
       batchBytes =
           Math.clamp(quick ? batchBytes * 2 : batchBytes / 2, BATCH_BYTES_MIN, BATCH_BYTES_MAX);
       return unreadable;
     } catch (IOException | RuntimeException e) {
       unsent.rewind();
-requests.rewind();
+      requests.rewind();
       batchBytes = BATCH_BYTES_MIN;
       return out.reason(e);
     }

@@ -2,14 +2,14 @@ package dev.skein.worker.agent.log.forward;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
-import java.time.Instant;
-import java.util.HashMap;
 import dev.skein.model.log.LogSearches;
 import dev.skein.proto.v1.LogOrigin;
 import dev.skein.worker.runtime.log.LogEntry;
 import dev.skein.worker.runtime.log.LogStream;
 import java.io.ByteArrayOutputStream;
+import java.time.Instant;
 import java.time.temporal.ChronoUnit;
+import java.util.HashMap;
 import java.util.List;
 
 /// Writes lines as records of RFC 5424, each with its length before it (RFC 5425).

@@ -166,7 +166,8 @@ final class UnsentRequests {
     taken.clear();
     var text = new StringBuilder();
     confirmed.forEach((source, at) ->
-        text.append("%s %s %s %d\n".formatted(source.serviceId, source.writer, at.segment, at.offset)));
+        text.append(
+            "%s %s %s %d\n".formatted(source.serviceId, source.writer, at.segment, at.offset)));
     try {
       AtomicFile.write(positionsFile, ".new", text.toString().getBytes(US_ASCII));
     } catch (IOException e) {

@@ -4,13 +4,11 @@ import static dev.skein.worker.runtime.log.LogStream.STDERR;
 import static dev.skein.worker.runtime.log.LogStream.STDOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.skein.ingress.process.ProxyDirectory;
-import java.time.InstantSource;
-import java.time.Instant;
-import dev.skein.ingress.requestlog.RequestLog;
-import dev.skein.ingress.requestlog.RequestLine;
-import dev.skein.ingress.requestlog.LogDestination;
 import dev.skein.common.time.Wait;
+import dev.skein.ingress.process.ProxyDirectory;
+import dev.skein.ingress.requestlog.LogDestination;
+import dev.skein.ingress.requestlog.RequestLine;
+import dev.skein.ingress.requestlog.RequestLog;
 import dev.skein.proto.v1.LogSettings;
 import dev.skein.testing.Rsyslog;
 import dev.skein.worker.agent.log.LogNode;
@@ -19,6 +17,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.stream.IntStream;
@@ -121,7 +121,8 @@ final class LogForwarderTest {
   @Test
   void onlyTheRequestsOfRoutesWithAccessLogAreForwardedAndOnlyOnce() throws Exception {
     var settings = serve(false);
-    var log = RequestLog.start(proxy().requestLog().directory().getParent(), InstantSource.system());
+    var log =
+        RequestLog.start(proxy().requestLog().directory().getParent(), InstantSource.system());
     request(log, false, "/private");
     request(log, true, "/first");
     forwarder.configure(settings);

@@ -1,5 +1,7 @@
 package dev.skein.ingress.requestlog;
 
+import static java.util.Objects.requireNonNull;
+
 import dev.skein.common.time.Wakeup;
 import dev.skein.host.file.DiskSpace;
 import java.io.IOException;
@@ -135,7 +137,7 @@ public final class RequestLog {
       queue.moveTo(writer(queue.destination()));
     }
     for (var destination : List.copyOf(overflow.keySet())) {
-      writer(destination).dropped(overflow.remove(destination));
+      writer(destination).dropped(requireNonNull(overflow.remove(destination)));
       warn("the request log loses lines: the disk is too slow");
     }
     writers.values().removeIf(writer -> writer.flush() && writer.isExpired(now));

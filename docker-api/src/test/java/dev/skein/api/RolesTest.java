@@ -104,6 +104,7 @@ class RolesTest {
       stack.list          | 200 200     200     200
       stack.status        | 200 200/404 200/404 200 | $S
       stack.history       | 200 200/404 200/404 200 | $S
+      stack.diff          | 200 200/404 200/404 200 | $S
       stack.weak-points   | 200 200/404 200/404 200 | $S
       view.overview       | 200 200     200     200
       view.stacks         | 200 200     200     200

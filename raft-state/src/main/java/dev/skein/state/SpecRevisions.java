@@ -26,6 +26,9 @@ public final class SpecRevisions {
   /// The current revision as the service keeps it when another one begins.
   public static SpecRevision retired(Service service) {
     var revision = current(service).toBuilder();
+    if (service.hasCommit()) {
+      revision.setCommit(service.getCommit());
+    }
     for (var route : service.getSpec().getRoutesList()) {
       revision
           .addRoutesBuilder()

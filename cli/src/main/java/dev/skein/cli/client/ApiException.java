@@ -13,18 +13,20 @@ import java.util.Set;
 public final class ApiException extends IOException {
   private final int status;
   private final transient JsonArray losses;
+  private final String unknownField;
 
   /// @param status HTTP status code, 400 and up
   /// @param message the daemon's message
   public ApiException(int status, String message) {
-    this(status, message, new JsonArray());
+    this(status, message, new JsonArray(), "");
   }
 
   /// @param losses those that the answer names beside the code `unaccepted-losses`
-  private ApiException(int status, String message, JsonArray losses) {
+  private ApiException(int status, String message, JsonArray losses, String unknownField) {
     super(message);
     this.status = status;
     this.losses = losses;
+    this.unknownField = unknownField;
   }
 
   /// Reads the body of an error response.
@@ -43,11 +45,17 @@ public final class ApiException extends IOException {
         || Json.text(error, "code").equals("unknown-field")) {
       message = VersionSkew.explainUnknown(message, "daemon");
     }
-    return new ApiException(status, message, Json.array(error, "review.Losses"));
+    return new ApiException(
+        status, message, Json.array(error, "review.Losses"), Json.text(error, "field"));
   }
 
   JsonArray losses() {
     return losses;
+  }
+
+  /// The path of the request's field that the daemon doesn't know; empty for other errors.
+  public String unknownField() {
+    return unknownField;
   }
 
   /// The answer's HTTP status code.

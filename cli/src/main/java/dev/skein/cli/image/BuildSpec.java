@@ -40,6 +40,21 @@ public record BuildSpec(
         always);
   }
 
+  /// The same build under other names.
+  BuildSpec withTags(List<String> others) {
+    return new BuildSpec(
+        others,
+        context,
+        dockerfile,
+        inline,
+        args,
+        additionalContexts,
+        platforms,
+        secrets,
+        options,
+        always);
+  }
+
   /// A secret that the build may read.
   public sealed interface Secret {
     record InFile(Path file) implements Secret {}

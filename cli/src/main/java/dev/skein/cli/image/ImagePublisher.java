@@ -11,9 +11,11 @@ import dev.skein.proto.v1.StoredImageList;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -40,9 +42,19 @@ public final class ImagePublisher {
 
   /// A build that has to run.
   ///
+  /// @param members the equal builds that get the result
   /// @param bases the builds that it starts from, in their order, if the project has several
   ///   platforms. They run again for each, because a builder keeps one platform under a tag.
-  private record Job(BuildSpec build, List<BuildSpec> bases, String inputs) {}
+  private record Job(List<BuildSpec> members, List<BuildSpec> bases, String inputs) {
+    /// The builder gets all names, because other builds may start from any of them.
+    BuildSpec build() {
+      var tags = members.stream().flatMap(member -> member.tags().stream()).distinct().toList();
+      return members.getFirst().withTags(tags);
+    }
+  }
+
+  /// What makes two builds equal. A build's own names are not among its bases, so these may differ.
+  private record Recipe(BuildSpec unnamed, Set<String> bases) {}
 
   public ImagePublisher(CommandContext context, EngineClient client, boolean quiet) {
     this.context = context;
@@ -52,7 +64,7 @@ public final class ImagePublisher {
   }
 
   /// Builds and pushes the images that the cluster lacks for their inputs: two at a time, and each
-  /// after those that it starts from.
+  /// after those that it starts from. Builds that differ only in their names run once.
   ///
   /// @return the images in the order of `builds`
   public List<StoredImage> buildAll(List<BuildSpec> builds, boolean force) throws IOException {
@@ -62,22 +74,60 @@ public final class ImagePublisher {
         builds.stream().flatMap(build -> build.platforms().stream()).distinct().count() > 1;
     while (!waiting.isEmpty()) {
       var jobs = new ArrayList<Job>();
-      for (var build : next(waiting)) {
-        waiting.remove(build);
-        var job = new Job(build, isMixed ? bases(build, builds) : List.of(), inputs(build));
-        var tags = new BuildInputs(build).tags();
-        var made = force || build.always() ? null : reused(job.inputs, tags);
-        if (made == null) {
-          jobs.add(job);
-        } else {
-          images.put(build, made);
+      for (var group : groupEqual(next(waiting))) {
+        group.forEach(waiting::remove);
+        var first = group.getFirst();
+        var inputs = inputs(first);
+        var made =
+            force || first.always() ? Map.<BuildSpec, StoredImage>of() : reusedByAny(inputs, group);
+        if (made.isEmpty()) {
+          jobs.add(new Job(group, isMixed ? bases(first, builds) : List.of(), inputs));
         }
+        images.putAll(made);
       }
       if (!jobs.isEmpty()) {
         images.putAll(run(jobs));
       }
     }
     return builds.stream().map(images::get).toList();
+  }
+
+  private static Collection<List<BuildSpec>> groupEqual(List<BuildSpec> builds) throws IOException {
+    var groups = new LinkedHashMap<Recipe, List<BuildSpec>>();
+    for (var build : builds) {
+      var recipe = new Recipe(build.withTags(List.of()), new BuildInputs(build).bases());
+      groups.computeIfAbsent(recipe, _ -> new ArrayList<>()).add(build);
+    }
+    return groups.values();
+  }
+
+  /// Gives each of some equal builds the cluster's image from these inputs. A build keeps its own
+  /// image if it has one, so that its service isn't updated. Empty if none of them has an image.
+  private Map<BuildSpec, StoredImage> reusedByAny(String inputs, List<BuildSpec> group)
+      throws IOException {
+    var images = new LinkedHashMap<BuildSpec, StoredImage>();
+    for (var build : group) {
+      var image = reused(inputs, new BuildInputs(build).tags());
+      if (image != null) {
+        images.put(build, image);
+      }
+    }
+    if (!images.isEmpty()) {
+      share(images.firstEntry().getValue(), inputs, group, images);
+    }
+    return images;
+  }
+
+  /// Gives an image the names of the builds that `images` lacks, and adds these.
+  private void share(
+      StoredImage image, String inputs, List<BuildSpec> group, Map<BuildSpec, StoredImage> images)
+      throws IOException {
+    for (var build : group) {
+      if (!images.containsKey(build)) {
+        var tags = new BuildInputs(build).tags();
+        images.put(build, uploads.commit(image.getDigest(), tags, inputs));
+      }
+    }
   }
 
   /// The builds that need no other one's image and share no tag, or else the first.
@@ -153,20 +203,19 @@ public final class ImagePublisher {
     try (var threads = Executors.newFixedThreadPool(atOnce);
         var workspace = new CommandWorkspace()) {
       var builder = ImageBuilder.find(context.environment(), workspace, cache.scratch(), _ -> true);
-      var results = new ExecutorCompletionService<Map.Entry<BuildSpec, StoredImage>>(threads);
+      var results = new ExecutorCompletionService<Map<BuildSpec, StoredImage>>(threads);
       for (var job : jobs) {
-        var _ = results.submit(() -> Map.entry(job.build, run(job, builder)));
+        var _ = results.submit(() -> run(job, builder));
       }
       var images = new HashMap<BuildSpec, StoredImage>();
-      while (images.size() < jobs.size()) {
-        var result = results.take().get();
-        images.put(result.getKey(), result.getValue());
+      for (var _ : jobs) {
+        images.putAll(results.take().get());
       }
       return images;
     } catch (ImageBuilder.Missing e) {
       throw new FailureException(
           "cannot build %s: %s. Install a builder, as with \"apt install buildah\". On a Mac, start Docker Desktop, Colima or Podman's machine"
-              .formatted(jobs.getFirst().build.tags().getFirst(), e.getMessage()));
+              .formatted(jobs.getFirst().build().tags().getFirst(), e.getMessage()));
     } catch (ExecutionException e) {
       throw e.getCause() instanceof IOException cause ? cause : new IOException(e.getCause());
     } catch (InterruptedException _) {
@@ -177,24 +226,30 @@ public final class ImagePublisher {
     }
   }
 
-  private StoredImage run(Job job, ImageBuilder builder) throws IOException {
-    var tags = new BuildInputs(job.build).tags();
+  private Map<BuildSpec, StoredImage> run(Job job, ImageBuilder builder) throws IOException {
+    var first = job.members.getFirst();
+    var tags = new BuildInputs(first).tags();
     var name = tags.getFirst();
     builder.tool().workspace().requireOpen();
     try (var export = new BuilderExport(builder, uploads, cache)) {
       var manifests = new ArrayList<PackedImage.Manifest>();
-      for (var platform : job.build.platforms()) {
+      for (var platform : first.platforms()) {
         activity.say(
             "%s: building for %s with %s".formatted(name, platform, builder.tool().name()));
         for (var base : job.bases) {
           builder.build(base, platform, true, line -> show(name, line));
         }
-        manifests.add(run(job.build, platform, builder, export));
+        manifests.add(run(job.build(), platform, builder, export));
       }
       // Files that changed during the build may or may not be in the image.
-      var after = inputs(job.build);
-      return uploads.push(
-          name, PackedImage.of(manifests).withTags(tags), after.equals(job.inputs) ? after : "");
+      var inputs = inputs(first).equals(job.inputs) ? job.inputs : "";
+      var image = uploads.push(name, PackedImage.of(manifests).withTags(tags), inputs);
+      var images = new HashMap<>(Map.of(first, image));
+      share(image, inputs, job.members, images);
+      for (var other : job.members.subList(1, job.members.size())) {
+        activity.say("%s: same build as %s".formatted(other.tags().getFirst(), name));
+      }
+      return images;
     }
   }
 
@@ -228,14 +283,25 @@ public final class ImagePublisher {
     }
   }
 
-  /// The cluster's image of these inputs; null if it would be built. Changes nothing.
-  public @Nullable StoredImage current(BuildSpec build) throws IOException {
-    if (build.always()) {
-      return null;
+  /// Returns the images that [#buildAll] would reuse. Changes nothing.
+  public Map<BuildSpec, StoredImage> current(List<BuildSpec> builds) throws IOException {
+    var images = new HashMap<BuildSpec, StoredImage>();
+    for (var group : groupEqual(builds.stream().filter(build -> !build.always()).toList())) {
+      var inputs = inputs(group.getFirst());
+      for (var build : group) {
+        var tags = new BuildInputs(build).tags();
+        var image = madeFrom(uploads.find(tags, claims(inputs, tags)), inputs, tags);
+        if (image != null) {
+          images.put(build, image);
+        }
+      }
+      group.stream()
+          .filter(images::containsKey)
+          .findFirst()
+          .map(images::get)
+          .ifPresent(image -> group.forEach(build -> images.putIfAbsent(build, image)));
     }
-    var inputs = inputs(build);
-    var tags = new BuildInputs(build).tags();
-    return madeFrom(uploads.find(tags, claims(inputs, tags)), inputs, tags);
+    return images;
   }
 
   /// Packs and pushes a file or directory, unless the cluster has this content.

@@ -387,4 +387,64 @@ class StackCommandsTest {
     inTurn(DEPLOY, Answer.json(400, refusal));
     assertThat(stack("deploy").err()).contains("unknown field A" + advice);
   }
+
+  @Test
+  void aDaemonOfThePreviousReleaseDeploysWithoutTheMessage() {
+    var refusal =
+        "{\"message\": \"unknown\", \"code\": \"unknown-field\", \"field\": \"UserMessage\"}";
+    inTurn(DEPLOY, Answer.json(400, refusal), Answer.json(200, BEGUN));
+
+    var result = stack("deploy", "--detach", "-m", "hotfix");
+
+    assertThat(result.code()).as(result.err()).isZero();
+    assertThat(result.err()).contains("the message is not recorded");
+  }
+
+  @Test
+  void onlyTheTableHasRowsForDeploymentsThatChangedNothing() {
+    skein.on(
+        STACKS + "/shop/history",
+        """
+        {"Revisions": [{"Revision": 1, "State": "deployed", "Message": "create service shop_web",
+          "Commit": {"ID": "aaaaaaaaaa", "Subject": "Start", "Dirty": true},
+          "Redeployments": [{"Commit": {"ID": "bbbbbbbbbb", "Subject": "Tidy"}, "UserMessage": "again"}]}]}
+        """);
+
+    assertThat(skein.run("stack", "history", "shop").out())
+        .containsPattern("STATE +COMMIT +SUBJECT +NOTE +MESSAGE\n")
+        .containsPattern("aaaaaaaa-dirty +Start +create service shop_web\n1 ")
+        .containsPattern("bbbbbbbb +Tidy +again +no change\n");
+    assertThat(skein.run("stack", "history", "-q", "shop").out()).isEqualTo("1\n");
+    assertThat(
+            skein
+                .run("stack", "history", "--format", "{{.Commit}}|{{.Redeployments}}", "shop")
+                .out())
+        .isEqualTo("aaaaaaaa-dirty|bbbbbbbb again\n");
+  }
+
+  @Test
+  void twoRevisionsAreComparedWithoutTheProject() {
+    skein.on(
+        STACKS + "/blog/diff?from=1&to=0",
+        """
+        {"From": {"Revision": 1},
+         "To": {"Revision": 3, "Commit": {"ID": "bbbbbbbbbb", "Subject": "Tidy"}, "UserMessage": "again"},
+         "Changes": [{"Kind": "service", "Name": "blog_web", "Action": "update",
+           "Fields": [{"Path": "Image", "Before": "web:1", "After": "web:2"}]}]}
+        """);
+
+    var result = skein.run("stack", "diff", "--from", "1", "--exit-code", "blog");
+
+    assertThat(result.code()).isOne();
+    assertThat(result.out())
+        .isEqualTo(
+            """
+            From revision 1
+            To revision 3, commit bbbbbbbb (Tidy): again
+            ~ update service blog_web
+                ~ Image: web:1 -> web:2
+            """);
+    assertThat(skein.run("stack", "diff", "--to", "2", "--prune", "blog").err())
+        .contains("leave out --prune");
+  }
 }

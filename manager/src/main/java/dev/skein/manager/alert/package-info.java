@@ -7,6 +7,9 @@
 /// 3. Each message is sent on a thread of its own (`ChannelDelivery`), so a channel that hangs
 ///    delays no other channel. `ChannelProblems` reports such a channel as a problem.
 ///
+/// `DeploymentAnnouncements` and `ImageReport` add to the messages of the channels that ask for
+/// them.
+///
 /// Without a leader nothing can be committed. Every manager therefore runs a second `Notifier` for
 /// the lost quorum alone, which keeps its statuses in local files (`LeaderlessAlerts`).
 @NullMarked

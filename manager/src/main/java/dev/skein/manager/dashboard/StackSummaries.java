@@ -184,9 +184,23 @@ record StackSummaries(ViewContext context) {
     if (stack == null) {
       throw Rejection.notFound("stack %s not found, or without revisions", query.getRef());
     }
-    var view = RevisionDiff.ofRevision(context.state, stack, query.getRevision()).toBuilder();
+    var to = query.getRevision() == 0 ? Stacks.latest(stack).getNumber() : query.getRevision();
+    var from = query.getFromRevision();
+    var view = RevisionDiff.ofRevision(context.state, stack, from, to).toBuilder();
+    var history = StackViews.history(context.scope, query.getRef(), context.now);
+    for (var revision : history.getRevisionsList()) {
+      if (revision.getRevision() == to) {
+        view.setTo(revision);
+      }
+      if (revision.getRevision() == (from == 0 ? to - 1 : from)) {
+        view.setFrom(revision);
+      }
+    }
     for (var change : view.getChangesBuilderList()) {
-      var fields = new ServiceViews(context).shown(change.getFieldsList());
+      var fields =
+          query.getAll()
+              ? change.getFieldsList().stream().map(context.scope::redacted).toList()
+              : new ServiceViews(context).shown(change.getFieldsList());
       change.clearFields().addAllFields(fields);
     }
     return view.build();

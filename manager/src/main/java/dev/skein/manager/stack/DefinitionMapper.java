@@ -1,5 +1,6 @@
 package dev.skein.manager.stack;
 
+import dev.skein.manager.stack.state.Commits;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.image.PullPolicy;
@@ -24,10 +25,12 @@ final class DefinitionMapper {
   /// Returns a definition of all the stack's objects as they run.
   static StackDefinition.Builder ofRunning(ClusterState state, String stack) {
     var definition = StackDefinition.newBuilder();
+    var recorded = state.byName(Kinds.STACK, stack);
     for (var service : Stacks.members(state, Kinds.SERVICE, stack).values()) {
       var spec = withNetworkNames(state, service.getSpec());
-      definition
-          .addServicesBuilder()
+      var commit =
+          recorded == null ? service.getCommit() : Commits.ofService(state, recorded, service);
+      DeploymentSource.setCommit(definition.addServicesBuilder(), commit)
           .setSpec(
               withFiles(
                   spec,

@@ -203,6 +203,7 @@ final class EditAdmission {
             .setPrepared(true)
             .setEdited(true)
             .setMessage("edit: " + StackAdmission.summary(answer.getChangesList()));
+    DeploymentSource.inheritCommit(stack, definition, revision);
     trial.update(
         Kinds.STACK,
         StackRevisions.begun(StackRevisions.withCompleted(state, stack), revision, now));

@@ -16,6 +16,7 @@ import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.TreeMap;
 import java.util.function.BiFunction;
 import java.util.function.Function;
@@ -31,13 +32,19 @@ public final class RevisionDiff {
         DefinitionMapper.withNetworkNames(state, is));
   }
 
-  /// Compares a revision's definition with that of the revision before it.
-  public static RevisionView ofRevision(ClusterState state, Stack stack, long number)
+  /// Compares the definitions of two revisions.
+  ///
+  /// @param from 0 for the revision before `number`
+  public static RevisionView ofRevision(ClusterState state, Stack stack, long from, long number)
       throws Rejection {
     var is = Stacks.definition(state, StackViews.revision(stack, number));
     var view = RevisionView.newBuilder();
     var earlier =
-        stack.getRevisionsList().stream().filter(each -> each.getNumber() == number - 1).findAny();
+        from > 0
+            ? Optional.of(StackViews.revision(stack, from))
+            : stack.getRevisionsList().stream()
+                .filter(each -> each.getNumber() == number - 1)
+                .findAny();
     if (earlier.isEmpty() && number > 1) {
       return view.setRemark("Revision %d is no longer kept.".formatted(number - 1)).build();
     }
@@ -121,7 +128,8 @@ public final class RevisionDiff {
     var fields = new ArrayList<>(SpecDiff.between(before.getSpec(), after.getSpec()));
     fields.addAll(
         SpecDiff.between(
-            before.toBuilder().clearSpec().build(), after.toBuilder().clearSpec().build()));
+            before.toBuilder().clearSpec().clearCommit().build(),
+            after.toBuilder().clearSpec().clearCommit().build()));
     return fields;
   }
 

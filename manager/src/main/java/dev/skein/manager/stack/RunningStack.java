@@ -31,6 +31,7 @@ final class RunningStack {
     var state = trial.state();
     var definition = definition(state, stack, trial.now()).setId(definitionId).build();
     trial.create(Kinds.STACK_DEFINITION, definition);
+    DeploymentSource.inheritCommit(stack, definition, revision);
     revision.setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYED).setDefinitionId(definitionId);
     return StackRevisions.begun(StackRevisions.withCompleted(state, stack), revision, trial.now());
   }

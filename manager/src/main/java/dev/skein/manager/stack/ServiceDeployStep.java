@@ -9,6 +9,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.DeclarationLabels;
 import dev.skein.manager.service.admission.RelativeBindMounts;
 import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceCommits;
 import dev.skein.manager.service.state.TaskChangeRules;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.state.NameAuthors;
@@ -27,6 +28,7 @@ import dev.skein.proto.v1.DeploymentMark;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.FieldChange;
+import dev.skein.proto.v1.GitCommit;
 import dev.skein.proto.v1.RegistryAuth;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.ServiceSpec;
@@ -63,6 +65,7 @@ final class ServiceDeployStep {
   private final @Nullable Service running;
   private final ServiceSpec present;
   private final RegistryAuth auth;
+  private final GitCommit commit;
   private final List<FieldChange> fields = new ArrayList<>();
   private final List<String> keptBinds = new ArrayList<>();
   private final List<String> confirmed;
@@ -82,6 +85,7 @@ final class ServiceDeployStep {
       Instant now) {
     this.stack = stack;
     this.revision = Stacks.latest(stack);
+    this.commit = wanted.getCommit();
     this.spec = DefinitionMapper.withExternalFiles(state, wanted.getSpec());
     this.running = state.serviceByName(spec.getName());
     this.auth = stack.getRegistryAuthsOrDefault(registry(spec), RegistryAuth.getDefaultInstance());
@@ -280,6 +284,9 @@ final class ServiceDeployStep {
     unconfirmed.removeAll(confirmed);
     service.clearUnconfirmedExceptions().addAllUnconfirmedExceptions(unconfirmed);
     var beginsRun = stored == null || stored.getSpecVersion() != service.getSpecVersion();
+    if (beginsRun) {
+      ServiceCommits.set(service, commit);
+    }
     if (hasCompletedBefore() && beginsRun) {
       service.setCompletedVersion(service.getSpecVersion()).clearUpdateStatus();
     } else if (skipsRun() && beginsRun) {

@@ -101,6 +101,7 @@ public final class StackAdmission {
     var stack = StackRevisions.withCompleted(state, withAuths(storedOrNew(state, name), request));
     requireNotRemoved(state, stack);
     var renewed = withPasted(ExpiringStacks.renewed(state, stack, request, now), request);
+    var source = DeploymentSource.of(state, request);
     var problems = new StackErrors();
     var timeout =
         request.hasTimeout() ? Times.duration(request.getTimeout()) : StackRevisions.TIMEOUT;
@@ -115,7 +116,7 @@ public final class StackAdmission {
         NameAuthors.recorded(
             state,
             stack,
-            draft.definition().setId(ids.apply("definition")),
+            source.applyTo(draft.definition()).setId(ids.apply("definition")),
             DeployerRights.limits(principal));
     var revision =
         signed(StackRevision.newBuilder())
@@ -125,6 +126,7 @@ public final class StackAdmission {
             .setRollbackOnFailure(request.getRollbackOnFailure())
             .setPrune(request.getPrune())
             .addAllRemovals(draft.removals());
+    source.applyTo(revision);
     if (request.hasCheckpointKeep()) {
       new CheckpointRules(state, now).checkKeep(Times.duration(request.getCheckpointKeep()));
       revision
@@ -139,6 +141,7 @@ public final class StackAdmission {
     changes.addAll(draft.versions());
     var next = StackRevisions.begun(stack, revision, now);
     var dryRun = rehearse(state, changes, next, request.getRegistryAuthsMap().values(), problems);
+    source.describe(state, stack, dryRun.answer());
     dryRun.answer().addAllWarnings(kept);
     dryRun.answer().addAllWarnings(draft.warnings());
     dryRun.answer().addAllWarnings(new SharedVolumeAffinity(state).warnings(name, definition));
@@ -165,9 +168,11 @@ public final class StackAdmission {
       }
     }
     if (isCurrent) {
-      return renewed.equals(stack)
+      var recorded = source.recordUnchanged(renewed, revision.getUser(), now);
+      var commits = source.updateDefinition(state, stack, definition);
+      return recorded.equals(stack) && commits.isEmpty()
           ? unchanged(stack, dryRun)
-          : decided(state, renewed, dryRun, List.of());
+          : decided(state, recorded, dryRun, commits);
     }
     stack = withRestorePoint(state, renewed, true, changes);
     var ofOthers = DefinitionMapper.ofRunning(state, name).setId(ids.apply("running"));
@@ -282,6 +287,7 @@ public final class StackAdmission {
             : RevertSteps.offer(stack, target, now);
     var next = StackRevisions.begun(stack, revision, now);
     var dryRun = rehearse(state, changes, next, List.of(), problems);
+    DeploymentSource.describe(state, stack, revision.getCommit(), dryRun.answer());
     dryRun.answer().addAllWarnings(restored.notes());
     warnings.stream()
         .filter(warning -> !dryRun.answer().getWarningsList().contains(warning))

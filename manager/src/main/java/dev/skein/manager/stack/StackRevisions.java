@@ -5,6 +5,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
+import dev.skein.manager.stack.state.Commits;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.route.Routes;
 import dev.skein.model.task.TaskStates;
@@ -101,7 +102,7 @@ final class StackRevisions {
   /// A revision that restores `target`.
   static StackRevision.Builder restoring(StackRevision target, RollbackDefinition restored) {
     var timeout = Times.duration(target.getTimeout());
-    return StackRevision.newBuilder()
+    return DeploymentSource.setCommit(StackRevision.newBuilder(), Commits.ofRevision(target))
         .setState(DeploymentState.DEPLOYMENT_STATE_DEPLOYING)
         .setDefinitionId(restored.definition().getId())
         .setRestores(target.getNumber())

@@ -3,6 +3,7 @@ package dev.skein.manager.stack;
 import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.Commits;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.ServiceSpec;
@@ -17,8 +18,10 @@ import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.time.Instant;
+import java.util.List;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.stream.Collectors;
 
 /// Answers questions about stacks, including those that only Docker's client has deployed. Pure.
 public final class StackViews {
@@ -35,6 +38,10 @@ public final class StackViews {
         name -> StackSummary.newBuilder().setName(name).setDefaultsLevel(DEFAULTS_LEVEL);
     Stacks.counts(state, Kinds.SERVICE)
         .forEach((name, count) -> stacks.computeIfAbsent(name, named).setServices(count));
+    var services =
+        state.services().values().stream()
+            .filter(service -> !service.hasOneOff() && !service.getPendingDelete())
+            .collect(Collectors.groupingBy(service -> Stacks.owner(service.getSpec())));
     for (var stack : state.objects(Kinds.STACK).values()) {
       var latest = Stacks.latest(stack);
       var summary = stacks.computeIfAbsent(stack.getSpec().getName(), named);
@@ -42,6 +49,8 @@ public final class StackViews {
         summary.setExpiry(stack.getExpiry());
       }
       summary
+          .addAllCommits(
+              Commits.ofStack(state, stack, services.getOrDefault(summary.getName(), List.of())))
           .setRevision(latest.getNumber())
           .setState(latest.getState())
           .setUpdatedAt(stack.getUpdatedAt());
@@ -104,7 +113,12 @@ public final class StackViews {
       if (CheckpointSteps.isTaken(revision) && now.isBefore(CheckpointSteps.expiry(revision))) {
         summary.setCheckpointExpiresAt(Times.timestamp(CheckpointSteps.expiry(revision)));
       }
+      if (revision.hasCommit()) {
+        summary.setCommit(revision.getCommit());
+      }
       summary
+          .setUserMessage(revision.getUserMessage())
+          .addAllRedeployments(revision.getRedeploymentsList())
           .setRevision(revision.getNumber())
           .setCreatedAt(revision.getCreatedAt())
           .setState(revision.getState())

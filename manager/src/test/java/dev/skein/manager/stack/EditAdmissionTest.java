@@ -86,7 +86,7 @@ final class EditAdmissionTest extends StackWorld {
     finish();
     assertThat(variables("web")).containsExactly("MODE=fast", "KEPT=1");
     assertThat(Stacks.latest(stack()).getUser()).isEqualTo("eve");
-    assertThat(RevisionDiff.ofRevision(world.state(), stack(), 2).getChanges(0).getFieldsList())
+    assertThat(RevisionDiff.ofRevision(world.state(), stack(), 0, 2).getChanges(0).getFieldsList())
         .isEqualTo(answer.getChanges(0).getFieldsList());
 
     rollBack(0);

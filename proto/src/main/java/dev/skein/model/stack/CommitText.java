@@ -6,6 +6,11 @@ import java.util.stream.Collectors;
 
 /// Formats the Git commits of deployments.
 public final class CommitText {
+  /// The warning for a deployment with a message, while a manager runs release 0.9.0.
+  public static final String MESSAGE_NOT_RECORDED =
+      "the message is not recorded, because the cluster runs an older release: upgrade it with"
+          + " \"skein swarm upgrade\"";
+
   private static final int SHORT_ID_DIGITS = 8;
 
   private CommitText() {}

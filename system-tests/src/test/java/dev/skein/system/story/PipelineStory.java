@@ -10,6 +10,7 @@ import dev.skein.testing.ReleaseOnly;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -141,5 +142,40 @@ abstract class PipelineStory extends ContainerLabStory {
     assertThat(begin("forgejo.yml", BRANCH).run("Remove the preview").ok().err()).isEmpty();
     assertThat(skein("stack ls -q")).contains("shop").doesNotContain(stack);
     assertThat(skein("volume ls --cluster -q")).contains("shop_data").doesNotContain(stack);
+  }
+
+  @Test
+  @Order(4)
+  void eachRevisionNamesItsCommitAndEqualBuildsRunOnce() throws Exception {
+    var file = checkout.resolve("compose.yaml");
+    var worker = "  worker: {build: ., command: [/busybox, sleep, 1d], stop_signal: SIGKILL}\n";
+    Files.writeString(file, Files.readString(file).replace("services:\n", "services:\n" + worker));
+    git("init");
+    git("add", ".");
+    git("commit", "-m", "Add a worker");
+    var commit = git("rev-parse", "HEAD").substring(0, 8);
+    var run = begin("github.yml", "refs/heads/main");
+
+    var deployed = run.run("Deploy to production").ok();
+    assertThat(deployed.out() + deployed.err())
+        .containsOnlyOnce(": building for ")
+        .contains(": same build as ");
+    assertThat(skein("service inspect --pretty shop_worker"))
+        .contains(commit, "shop-worker:latest@sha256:");
+    assertThat(skein("stack diff --from 1 shop"))
+        .contains("commit " + commit + " (Add a worker)", "+ create service shop_worker");
+
+    git("commit", "--allow-empty", "-m", "Change nothing");
+    assertThat(run.run("Deploy to production").ok().out()).contains("up to date (revision 2)");
+    assertThat(skein("stack history shop")).containsPattern("Change nothing +no change");
+    assertThat(skein("stack ls --format ?", "{{.Name}} {{.Commit}}"))
+        .contains("shop " + git("rev-parse", "HEAD").substring(0, 8));
+  }
+
+  private static String git(String... arguments) throws Exception {
+    var line = new ArrayList<>(List.of("git", "-C", checkout.toString()));
+    line.addAll(List.of("-c", "user.name=Ada", "-c", "user.email=ada@example.com"));
+    line.addAll(List.of(arguments));
+    return Command.run(line, Map.of()).ok().out().strip();
   }
 }

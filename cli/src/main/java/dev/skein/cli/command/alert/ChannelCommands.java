@@ -66,6 +66,9 @@ final class ChannelCommands {
                 "heartbeat"),
             Flag.duration("after", "How long a problem must last before an alert is sent")
                 .byDefault("30s"),
+            Flag.bool(
+                "deployments",
+                "Also announce each deployment and rollback of a stack when it ends"),
             Flag.bool("outdated-images", "Also send the list of outdated images once a week"))
         // The usual error for a surplus argument would quote the URL.
         .arguments(2, Integer.MAX_VALUE)
@@ -89,10 +92,16 @@ final class ChannelCommands {
         AddChannelRequest.newBuilder()
             .setName(name)
             .setOutdatedImages(arguments.is("outdated-images"))
+            .setDeployments(arguments.is("deployments"))
             .setUrl(url.equals("-") ? TextFile.read(System.in, "standard input") : url)
             .setFormat(AlertFormat.valueOf("ALERT_FORMAT_" + format));
     arguments.copyDuration("after", request::setAfter);
     var added = client.post(PATH, request.build(), AddedChannel.getDefaultInstance());
+    if (request.getDeployments() && !added.getDeployments()) {
+      throw new FailureException(
+          "channel %s was added, but the leader runs a release that announces no deployments: run \"skein swarm upgrade\", then remove the channel and add it again"
+              .formatted(name));
+    }
     context.println(
         "Channel %1$s sends %2$s to %3$s. Try it with \"skein alert test %1$s\"."
             .formatted(name, HumanUnits.word(added.getFormat()), added.getReceiver()));
@@ -128,8 +137,9 @@ final class ChannelCommands {
             .column("LastSent", "LAST SENT", channel -> lastSent(channel.getStatus(), now))
             .column("Error", channel -> error(channel.getStatus(), now))
             .optionalColumn(
-                "Weekly",
-                channel -> channel.getSpec().getOutdatedImages() ? "outdated images" : "");
+                "Weekly", channel -> channel.getSpec().getOutdatedImages() ? "outdated images" : "")
+            .optionalColumn(
+                "Announces", channel -> channel.getSpec().getDeployments() ? "deployments" : "");
     client.each(PATH, AlertChannel.getDefaultInstance(), listing::add);
     return ListingFlags.print(context, arguments, listing.sortBy("Name"));
   }

@@ -53,6 +53,10 @@ final class ServiceInspectCommand {
     PrettyFields sheet = new PrettyFields();
     sheet.line("ID", Json.text(service, "ID"));
     sheet.line("Name", Json.text(service, "Spec.Name"));
+    if (Json.at(service, "Commit") != null) {
+      boolean dirty = Json.text(service, "Commit.Dirty").equals("true");
+      sheet.line("Commit", Json.text(service, "Commit.ID") + (dirty ? "-dirty" : ""));
+    }
     ServiceOptions.LABEL_ROWS.show(spec, sheet);
     mode(service, sheet);
     sheet.section("UpdateStatus");

@@ -8,6 +8,7 @@ import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.common.text.LetterCase;
+import dev.skein.model.stack.CommitText;
 import dev.skein.proto.v1.BindVolume;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.SeedAction;
@@ -16,6 +17,7 @@ import dev.skein.proto.v1.StackChange;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /// Prints what a deployment changes.
 
@@ -33,14 +35,12 @@ final class ChangePrinter {
       List<BindVolume> volumes) {
     answer.getWarningsList().forEach(context::warn);
     if ("json".equals(arguments.text("format"))) {
-      var changes = new JsonArray();
-      answer.getChangesList().forEach(change -> changes.add(ProtoJson.toJson(change)));
-      volumes.forEach(volume -> changes.add(ProtoJson.toJson(volume)));
-      context.out().println(Json.writeIndented(changes));
+      printJson(context, answer.getChangesList(), volumes);
     } else if (answer.getChangesCount() == 0 && volumes.isEmpty() && answer.getRestores() == 0) {
       context.println("Stack " + stack + " is up to date.");
     } else {
-      answer.getChangesList().forEach(change -> lines(change).forEach(context::printOneLine));
+      printOrigin(context, answer);
+      printChanges(context, answer.getChangesList());
       volumes.forEach(volume -> lines(volume).forEach(context::printOneLine));
       var replaced =
           answer.getChangesList().stream().mapToLong(StackChange::getReplacedCount).sum();
@@ -51,6 +51,32 @@ final class ChangePrinter {
     return arguments.is("exit-code") && answer.getChangesCount() > 0
         ? ExitCode.FAILURE
         : ExitCode.SUCCESS;
+  }
+
+  static void printJson(
+      CommandContext context, List<StackChange> changes, List<BindVolume> volumes) {
+    var json = new JsonArray();
+    changes.forEach(change -> json.add(ProtoJson.toJson(change)));
+    volumes.forEach(volume -> json.add(ProtoJson.toJson(volume)));
+    context.out().println(Json.writeIndented(json));
+  }
+
+  static void printChanges(CommandContext context, List<StackChange> changes) {
+    changes.forEach(change -> lines(change).forEach(context::printOneLine));
+  }
+
+  private static void printOrigin(CommandContext context, DeployStackResponse answer) {
+    var previous = answer.getPreviousCommitsList();
+    if (!previous.isEmpty() && !previous.equals(List.of(answer.getCommit()))) {
+      var before = previous.stream().map(CommitText::withSubject).collect(Collectors.joining(", "));
+      context.printOneLine(
+          "Commit: " + before + " -> " + CommitText.withSubject(answer.getCommit()));
+    } else if (answer.hasCommit()) {
+      context.printOneLine("Commit: " + CommitText.withSubject(answer.getCommit()));
+    }
+    if (!answer.getUserMessage().isEmpty()) {
+      context.printOneLine("Message: " + answer.getUserMessage());
+    }
   }
 
   /// One line, such as `~ update service shop_web`.

@@ -255,8 +255,10 @@ final class DeploymentImagePinner {
 
   /// The request that [#published] would give, as far as that is known without building.
   DeployStackRequest.Builder asTheyWouldBe() throws IOException {
-    for (var build : builds) {
-      var current = isForced() ? null : publisher.current(targeted(build));
+    var reusable = isForced() ? List.<BuildSpec>of() : targetedBuilds();
+    var stored = publisher.current(reusable);
+    for (var build : isForced() ? builds : reusable) {
+      var current = stored.get(build);
       pins.put(build.tags().getFirst(), current == null ? unbuilt(build) : current);
     }
     for (var bind : binds) {
@@ -287,11 +289,7 @@ final class DeploymentImagePinner {
     for (var bind : binds) {
       pins.put(bind.tag(), publisher.ship(bind));
     }
-    var targeted = new ArrayList<BuildSpec>();
-    for (var build : builds) {
-      targeted.add(targeted(build));
-    }
-    var built = publisher.buildAll(targeted, isForced());
+    var built = publisher.buildAll(targetedBuilds(), isForced());
     for (var i = 0; i < builds.size(); i++) {
       pins.put(builds.get(i).tags().getFirst(), built.get(i));
     }
@@ -305,6 +303,14 @@ final class DeploymentImagePinner {
       }
     }
     return pinned();
+  }
+
+  private List<BuildSpec> targetedBuilds() throws IOException {
+    var targeted = new ArrayList<BuildSpec>();
+    for (var build : builds) {
+      targeted.add(targeted(build));
+    }
+    return targeted;
   }
 
   /// Services that are not deployed now count too, so that the image is the same with `--service`.

@@ -31,6 +31,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /// `skein stack deploy` and `skein stack diff`
 final class StackDeployCommands {
@@ -66,6 +67,7 @@ final class StackDeployCommands {
         .flags(FLAGS)
         .flags(DeploymentImagePinner.FLAGS)
         .flags(
+            DeploymentOrigin.MESSAGE,
             Flag.bool("build", "Build the images even if their files are unchanged"),
             Flag.bool("rollback-on-failure", "Roll back the whole stack if the deployment fails"),
             Flag.bool("checkpoint", "Checkpoint the volumes before deploying"),
@@ -82,7 +84,7 @@ final class StackDeployCommands {
         .examples(
             "skein stack deploy",
             "skein stack deploy --rollback-on-failure -c compose.yaml -c production.yaml shop",
-            "skein stack deploy --checkpoint",
+            "skein stack deploy --checkpoint -m 'Migrate the orders table'",
             "skein stack deploy --expires 7d --expire-volumes pr-42",
             "skein stack deploy --service web")
         .calls((context, arguments, client) ->
@@ -90,15 +92,29 @@ final class StackDeployCommands {
   }
 
   static Leaf diff() {
-    return Leaf.of(USAGE, "Show what a deployment would change, and which tasks it would replace.")
+    return Leaf.of(
+            USAGE,
+            "Show what a deployment would change, and which tasks it would replace. With --from or"
+                + " --to, compare two revisions instead.")
         .flags(ComposeFlags.FLAGS)
         .flags(FLAGS)
         .flags(DeploymentImagePinner.FLAGS)
+        .flags(RevisionComparison.FLAGS)
         .flags(
             Flag.choice("format", "Output format", "text", "json").byDefault("text"),
             Flag.bool("exit-code", "Exit with 1 if something would change"))
-        .examples("skein stack diff", "skein stack diff --prune -c stack.yml shop")
-        .calls((context, arguments, client) -> run(context, arguments, client, true));
+        .examples(
+            "skein stack diff",
+            "skein stack diff --prune -c stack.yml shop",
+            "skein stack diff --from 3 --to 7 shop")
+        .calls((context, arguments, client) ->
+            RevisionComparison.isRequested(arguments)
+                ? RevisionComparison.run(
+                    context,
+                    arguments,
+                    client,
+                    Stream.concat(FLAGS.stream(), DeploymentImagePinner.FLAGS.stream()).toList())
+                : run(context, arguments, client, true));
   }
 
   private static int run(
@@ -123,6 +139,7 @@ final class StackDeployCommands {
     }
 
     adviseOnLocalCluster(context, client, request);
+    var origin = new DeploymentOrigin(context, project, conversion, arguments.text("message", ""));
     var images = new DeploymentImagePinner(context, arguments, client, conversion, request);
     binds.preview(images.binds());
     binds.judge(dryRun);
@@ -130,10 +147,10 @@ final class StackDeployCommands {
     try (var tags = images.checkKeptTags()) {
       int code;
       if (dryRun) {
-        var answer = send(client, images.asTheyWouldBe().setDryRun(true));
+        var answer = send(client, origin, images.asTheyWouldBe().setDryRun(true));
         code = ChangePrinter.preview(context, arguments, stack, answer, binds.changed());
       } else {
-        var begun = begin(client, images, binds);
+        var begun = begin(client, origin, images, binds);
         code = follow(context, arguments, client, request, begun, problems);
       }
       tags.warnings().forEach(context::warn);
@@ -142,15 +159,18 @@ final class StackDeployCommands {
   }
 
   private static DeployStackResponse begin(
-      EngineClient client, DeploymentImagePinner images, BindConflictCheck binds)
+      EngineClient client,
+      DeploymentOrigin origin,
+      DeploymentImagePinner images,
+      BindConflictCheck binds)
       throws IOException {
     if (images.needPublishing()) {
       // A build takes long, and moves a tag: first let the leader find the request's errors.
-      var _ = send(client, images.unpublished().setDryRun(true));
+      var _ = send(client, origin, images.unpublished().setDryRun(true));
     }
     var published = images.published();
     binds.announce(published);
-    return send(client, published);
+    return send(client, origin, published);
   }
 
   private static int follow(
@@ -253,12 +273,13 @@ final class StackDeployCommands {
     }
   }
 
-  private static DeployStackResponse send(EngineClient client, DeployStackRequest.Builder request)
+  private static DeployStackResponse send(
+      EngineClient client, DeploymentOrigin origin, DeployStackRequest.Builder request)
       throws IOException {
     var target = StackLookup.query(request.getName(), "deploy").toString();
     for (var attempt = 1; ; attempt++) {
       try {
-        return StackLookup.change(client, target, request.build());
+        return origin.send(client, target, request.build());
       } catch (UnknownOutcomeException e) {
         if (attempt == ATTEMPTS) {
           throw e;

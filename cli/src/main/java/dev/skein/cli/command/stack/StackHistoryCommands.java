@@ -2,21 +2,17 @@ package dev.skein.cli.command.stack;
 
 import dev.skein.cli.client.EngineClient;
 import dev.skein.cli.format.HumanUnits;
-import dev.skein.cli.format.Listing;
 import dev.skein.cli.framework.Arguments;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.CommandContext;
 import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
-import dev.skein.common.time.Times;
 import dev.skein.proto.v1.DeploymentState;
-import dev.skein.proto.v1.RevisionSummary;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.StackHistory;
 import java.io.IOException;
 import java.util.List;
-import java.util.function.Function;
 import java.util.function.Predicate;
 
 /// `skein stack history` and `skein stack rollback`
@@ -35,26 +31,9 @@ final class StackHistoryCommands {
       throws IOException {
     var target = StackLookup.query(StackLookup.name(context, arguments), "history").toString();
     var history = client.get(target, StackHistory.getDefaultInstance());
-    var listing =
-        new Listing<RevisionSummary>("Revision")
-            .column("Revision", RevisionSummary::getRevision)
-            .column("Created", each -> HumanUnits.ago(each.getCreatedAt(), context.now()))
-            .field("CreatedAt", each -> Times.instant(each.getCreatedAt()).toString())
-            .column("User", RevisionSummary::getUser)
-            .column("State", each -> state(each.getState()))
-            .field("Restores", RevisionSummary::getRestores);
-    Function<RevisionSummary, String> checkpoint =
-        each ->
-            each.hasCheckpointExpiresAt()
-                ? "until " + HumanUnits.time(each.getCheckpointExpiresAt())
-                : "";
-    if (history.getRevisionsList().stream().anyMatch(RevisionSummary::hasCheckpointExpiresAt)) {
-      listing.column("Checkpoint", checkpoint);
-    } else {
-      listing.field("Checkpoint", checkpoint);
-    }
-    listing.column("Message", RevisionSummary::getMessage);
-    return ListingFlags.print(context, arguments, listing.addAll(history.getRevisionsList()));
+    var isTable = arguments.text("format", "table").equals("table") && !arguments.is("quiet");
+    var listing = HistoryListing.of(history.getRevisionsList(), isTable, context.now());
+    return ListingFlags.print(context, arguments, listing);
   }
 
   /// Empty for a stack that only Docker's client has deployed.

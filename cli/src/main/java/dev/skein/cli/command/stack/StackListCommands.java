@@ -12,6 +12,7 @@ import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.Flag;
 import dev.skein.cli.framework.ListingFlags;
 import dev.skein.common.time.Times;
+import dev.skein.model.stack.CommitText;
 import dev.skein.proto.v1.StackList;
 import dev.skein.proto.v1.StackSummary;
 import java.io.IOException;
@@ -44,9 +45,8 @@ final class StackListCommands {
             .column(
                 "Updated",
                 stack ->
-                    stack.hasUpdatedAt()
-                        ? HumanUnits.ago(stack.getUpdatedAt(), context.now())
-                        : "");
+                    stack.hasUpdatedAt() ? HumanUnits.ago(stack.getUpdatedAt(), context.now()) : "")
+            .optionalColumn("Commit", stack -> CommitText.shortIds(stack.getCommitsList()));
     if (list.getStacksList().stream().anyMatch(StackSummary::hasExpiry)) {
       listing.column("Expires", stack -> expiry(stack, context.now()));
     } else {

@@ -17,6 +17,7 @@ import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.EditSecretRequest;
 import dev.skein.proto.v1.ListStacksRequest;
 import dev.skein.proto.v1.RenewRunRequest;
+import dev.skein.proto.v1.RevisionView;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.RunStatus;
 import dev.skein.proto.v1.StackHistory;
@@ -28,6 +29,7 @@ import dev.skein.proto.v1.StopStartResponse;
 import dev.skein.proto.v1.ViewQuery;
 import dev.skein.proto.v1.ViewsGrpc;
 import dev.skein.proto.v1.WeakPoint;
+import io.grpc.Status;
 import io.grpc.StatusException;
 import java.util.List;
 import java.util.stream.Stream;
@@ -96,6 +98,8 @@ public record StackEndpoints(ControlClient control) {
             .answers(
                 StackHistory.class,
                 request -> control.call().getStackHistory(named(request).build())),
+        operation("GET /skein/v1/stacks/{name}/diff?from&to", "stack.diff", VIEW)
+            .answers(RevisionView.class, this::diff),
         operation("DELETE /skein/v1/stacks/{name}?volumes", "stack.remove", DEPLOY)
             .answers(DeployStackResponse.class, this::remove));
   }
@@ -160,6 +164,27 @@ public record StackEndpoints(ControlClient control) {
     var revision = request.count("revision");
     var asked = named(request).setRevision(revision == null ? 0 : revision);
     return control.call().getStackStatus(asked.build());
+  }
+
+  private RevisionView diff(ApiRequest<?> request) throws StatusException {
+    var from = request.count("from");
+    var to = request.count("to");
+    var query =
+        ViewQuery.newBuilder()
+            .setRef(request.parameter("name"))
+            .setFromRevision(from == null ? 0 : from)
+            .setRevision(to == null ? 0 : to)
+            .setAll(true);
+    var view = control.call(ViewsGrpc::newBlockingV2Stub).getRevision(query.build());
+    if (!view.hasTo()) {
+      // The leader of release 0.9.0 ignores `from`.
+      throw Status.FAILED_PRECONDITION
+          .withDescription(
+              "the leader runs a release that can't compare revisions: finish the upgrade with"
+                  + " \"skein swarm upgrade\"")
+          .asException();
+    }
+    return view;
   }
 
   private static StackRequest.Builder named(ApiRequest<?> request) {

@@ -53,6 +53,9 @@ public final class ChannelAdmission implements KindRules<AlertChannel> {
     if (spec.getOutdatedImages() && isHeartbeat) {
       throw invalid("a heartbeat gets no messages: leave out --outdated-images");
     }
+    if (spec.getDeployments() && isHeartbeat) {
+      throw invalid("a heartbeat gets no messages: leave out --deployments");
+    }
     var stored =
         spec.toBuilder()
             .setAddress(UserText.pasted(spec.getAddress()))

@@ -83,6 +83,7 @@ public final class AlertService extends AlertsGrpc.AlertsImplBase {
     spec.setName(request.getName())
         .setAddress(request.getUrl())
         .setOutdatedImages(request.getOutdatedImages())
+        .setDeployments(request.getDeployments())
         .setFormatValue(request.getFormatValue());
     if (request.hasAfter()) {
       spec.setAfter(request.getAfter());
@@ -97,6 +98,7 @@ public final class AlertService extends AlertsGrpc.AlertsImplBase {
               .setFormat(channel.getSpec().getFormat())
               .setReceiver(channel.getSpec().getReceiver())
               .setOutdatedImages(channel.getSpec().getOutdatedImages())
+              .setDeployments(channel.getSpec().getDeployments())
               .setIndex(done.index())
               .build();
         });

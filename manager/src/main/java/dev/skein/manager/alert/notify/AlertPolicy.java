@@ -268,6 +268,7 @@ final class AlertPolicy {
     var recoveries = joined(recovered, unsent.getRecoveredList(), superseded);
     message.addAllProblems(problems.stream().limit(LISTED_MAX).toList());
     message.addAllRecovered(recoveries.stream().limit(LISTED_MAX).toList());
+    message.addAllDeployments(unsent.getDeploymentsList());
     if (unsent.hasOutdatedImages()) {
       message.setOutdatedImages(unsent.getOutdatedImages());
     }

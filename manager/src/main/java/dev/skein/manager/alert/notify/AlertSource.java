@@ -4,7 +4,9 @@ import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.OutdatedImageList;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.Stack;
 import io.grpc.StatusException;
+import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
@@ -20,6 +22,11 @@ public interface AlertSource {
   /// Begins to check the services' images for updates, without blocking; null if this source can't.
   default @Nullable Future<OutdatedImageList> checkImages() {
     return null;
+  }
+
+  /// Returns the stacks whose deployments it announces.
+  default Collection<Stack> stacks() {
+    return List.of();
   }
 
   /// Stores the status of a channel, and blocks for a bounded time.

@@ -9,12 +9,14 @@ import dev.skein.proto.v1.AlertChannel;
 import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.OutdatedImageList;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.Stack;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.ClusterStore;
 import dev.skein.state.Kinds;
 import io.grpc.StatusException;
 import java.time.Duration;
 import java.time.InstantSource;
+import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
@@ -44,6 +46,11 @@ public record LeaderAlerts(
   @Override
   public Future<OutdatedImageList> checkImages() {
     return updates.check(ReadScope.all(store.state()), CHECK_LIMIT);
+  }
+
+  @Override
+  public Collection<Stack> stacks() {
+    return store.state().objects(Kinds.STACK).values();
   }
 
   @Override

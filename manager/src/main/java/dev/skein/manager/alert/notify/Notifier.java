@@ -151,6 +151,7 @@ public final class Notifier extends LeaderThread {
       var own = Problems.id(ProblemType.PROBLEM_TYPE_CHANNEL_FAILING, channel.getSpec().getName());
       var others = problems.stream().filter(it -> !it.getId().equals(own)).toList();
       var next = policy.next(status, others, now, clock.instant(), blank);
+      next = DeploymentAnnouncements.next(channel, next, source.stacks(), blank);
       return channel.getSpec().getOutdatedImages()
           ? images.next(next, now, clock.instant(), blank)
           : next;

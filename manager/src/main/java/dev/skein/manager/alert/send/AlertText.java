@@ -73,6 +73,9 @@ final class AlertText {
       var found = rows.stream().anyMatch(OutdatedImageText::hasUpdate);
       parts.add(found ? "outdated images" : "images could not be checked for updates");
     }
+    if (parts.isEmpty()) {
+      parts.add(name(AnnouncementText.title(message.getDeploymentsList())));
+    }
     var news = message.getTest() ? "test" : String.join("; ", parts);
     return "Skein %s: %s".formatted(name(message.getCluster()), news);
   }
@@ -81,6 +84,22 @@ final class AlertText {
   ///
   /// @param fits must accept a short text
   String body(Predicate<String> fits) {
+    var deployments = message.getDeploymentsList();
+    if (deployments.isEmpty()) {
+      return problemsAndImages(fits);
+    }
+    // Each deployment keeps its headline, because no later message repeats it.
+    var headlines = AnnouncementText.body(deployments, 0);
+    var others = problemsAndImages(text -> fits.test(text + "\n\n" + headlines));
+    var start = others.isEmpty() ? "" : others + "\n\n";
+    var detailed = deployments.size();
+    while (detailed > 0 && !fits.test(start + AnnouncementText.body(deployments, detailed))) {
+      detailed--;
+    }
+    return start + AnnouncementText.body(deployments, detailed);
+  }
+
+  private String problemsAndImages(Predicate<String> fits) {
     if (!message.hasOutdatedImages()) {
       return problems(fits);
     }

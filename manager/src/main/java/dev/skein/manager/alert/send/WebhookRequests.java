@@ -8,6 +8,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.proto.v1.AlertMessage;
 import dev.skein.proto.v1.Condition;
+import dev.skein.proto.v1.DeploymentAnnouncement;
 import dev.skein.proto.v1.OutdatedImage;
 import dev.skein.proto.v1.Problem;
 import java.net.URI;
@@ -98,6 +99,29 @@ final class WebhookRequests {
       images.put("Omitted", list.getOmitted());
       json.put("OutdatedImages", images);
     }
+    if (message.getDeploymentsCount() > 0) {
+      json.put(
+          "Deployments", message.getDeploymentsList().stream().map(WebhookRequests::json).toList());
+    }
+    return json;
+  }
+
+  private static Map<String, ?> json(DeploymentAnnouncement deployment) {
+    var json = new LinkedHashMap<String, Object>();
+    json.put("Stack", deployment.getStack());
+    json.put("Revision", deployment.getRevision());
+    json.put("Result", AnnouncementText.resultWords(deployment).replace(' ', '-'));
+    json.put("User", deployment.getUser());
+    if (deployment.hasCommit()) {
+      var commit = new LinkedHashMap<String, Object>();
+      commit.put("ID", deployment.getCommit().getId());
+      commit.put("Subject", deployment.getCommit().getSubject());
+      commit.put("Dirty", deployment.getCommit().getDirty());
+      json.put("Commit", commit);
+    }
+    json.put("UserMessage", deployment.getUserMessage());
+    json.put("Detail", deployment.getDetail());
+    json.put("Restores", deployment.getRestores());
     return json;
   }
 

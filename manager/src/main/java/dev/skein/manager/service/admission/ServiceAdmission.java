@@ -20,6 +20,7 @@ import dev.skein.manager.service.protection.FileRouteLabels;
 import dev.skein.manager.service.protection.Protections;
 import dev.skein.manager.service.state.Canary;
 import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceCommits;
 import dev.skein.manager.service.state.ServiceExceptions;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.TaskChangeRules;
@@ -397,6 +398,7 @@ public final class ServiceAdmission {
             || FileReference.isRotation(service.getPreviousSpec().getTaskTemplate(), present);
     if (!(belongs && service.hasPreviousSpec() && isUnderWay(state, service))) {
       updated.setPreviousSpec(service.getSpec()).setPreviousSpecVersion(service.getSpecVersion());
+      ServiceCommits.savePrevious(service, updated);
     }
     if (sameRevision
         && UpdateStates.isRollingBack(service)
@@ -453,6 +455,7 @@ public final class ServiceAdmission {
       ClusterState state, Service service, ServiceSpec spec, Instant now) {
     var rolledBack = replaced(service, spec, now);
     rolledBack.clearPreviousSpec().clearPreviousSpecVersion();
+    ServiceCommits.restorePrevious(rolledBack);
     if (JobRuns.isJob(service)) {
       if (!spec.hasSchedule()
           && rolledBack.getSpecVersion() != service.getSpecVersion()
@@ -511,6 +514,9 @@ public final class ServiceAdmission {
       replaced
           .addRevisions(SpecRevisions.retired(service))
           .setSpecVersion(service.getSpecVersion() + 1);
+      if (!ServiceCommits.runSameCode(service.getSpec(), spec)) {
+        replaced.clearCommit();
+      }
     }
     if (Mode.of(spec).isJob()) {
       JobRuns.respecify(service, replaced, now);

@@ -16,6 +16,7 @@ import dev.skein.manager.service.protection.ClosedRoutes;
 import dev.skein.manager.service.protection.Protections;
 import dev.skein.manager.service.state.DisruptionBudget;
 import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.service.state.ServiceCommits;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
@@ -381,6 +382,7 @@ public final class UpdatePlanner implements Planner {
               .clearPreviousSpec()
               .clearPreviousSpecVersion()
               .setSpecVersion(service.getSpecVersion() + 1);
+      ServiceCommits.restorePrevious(restored);
       Stream.concat(kept.notes().stream(), ClosedRoutes.of(state, restored.getSpec()).stream())
           .forEach(note -> status.setMessage(status.getMessage() + "; " + note));
       plan.update(restored.setUpdateStatus(status).build());

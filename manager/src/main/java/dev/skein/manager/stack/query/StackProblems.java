@@ -5,11 +5,13 @@ import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_DEPLOYMENT_FAILED;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_FAILED;
 import static dev.skein.proto.v1.StackServiceState.STACK_SERVICE_STATE_STARTING;
 
+import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
 import dev.skein.manager.stack.StackViews;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.model.stack.CommitText;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackRevision;
@@ -22,6 +24,9 @@ import java.util.stream.Stream;
 
 /// Finds the stacks whose last deployment has failed, also if it was rolled back. Pure.
 public final class StackProblems {
+  private static final int SUBJECT_CHARACTERS_MAX = 72;
+  private static final int MESSAGE_CHARACTERS_MAX = 100;
+
   private StackProblems() {}
 
   public static List<Problem> of(Observation seen) {
@@ -62,8 +67,20 @@ public final class StackProblems {
   }
 
   private static String cause(String stack, StackRevision revision, String outcome) {
-    return "Revision %d of stack %s %s: %s."
-        .formatted(revision.getNumber(), stack, outcome, revision.getMessage());
+    return "Revision %d of stack %s%s %s: %s."
+        .formatted(revision.getNumber(), stack, origin(revision), outcome, revision.getMessage());
+  }
+
+  /// Names the commit and the message briefly, so that the cause has room for the failure.
+  private static String origin(StackRevision revision) {
+    var text = "";
+    if (revision.hasCommit()) {
+      var subject = UserText.shortened(revision.getCommit().getSubject(), SUBJECT_CHARACTERS_MAX);
+      var commit = revision.getCommit().toBuilder().setSubject(subject).build();
+      text = " from commit " + CommitText.withSubject(commit);
+    }
+    var message = UserText.shortened(revision.getUserMessage(), MESSAGE_CHARACTERS_MAX);
+    return message.isEmpty() ? text : text + " with the message \"" + message + "\"";
   }
 
   /// Returns the service that has failed, or else one that was still starting at the timeout.

@@ -2,6 +2,7 @@ package dev.skein.manager.alert.notify;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.skein.common.time.Times;
 import dev.skein.manager.alert.query.ChannelProblems;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
@@ -12,10 +13,13 @@ import dev.skein.proto.v1.AlertChannelStatus;
 import dev.skein.proto.v1.AlertFormat;
 import dev.skein.proto.v1.AlertMessage;
 import dev.skein.proto.v1.Cluster;
+import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.OutdatedImage;
 import dev.skein.proto.v1.OutdatedImageList;
 import dev.skein.proto.v1.Problem;
 import dev.skein.proto.v1.ProblemType;
+import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackRevision;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.InMemoryStore;
 import dev.skein.state.Kinds;
@@ -26,6 +30,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -60,6 +65,7 @@ class NotifierTest {
   private Notifier notifier;
   private CompletableFuture<OutdatedImageList> images = found(NEWER);
   private int imageChecks;
+  private final Stack.Builder stack = Stack.newBuilder().setId("stack");
 
   /// As the leader's source, without a tracker.
   private final class Leader implements AlertSource {
@@ -82,6 +88,11 @@ class NotifierTest {
     public Future<OutdatedImageList> checkImages() {
       imageChecks++;
       return images;
+    }
+
+    @Override
+    public Collection<Stack> stacks() {
+      return List.of(stack.build());
     }
 
     @Override
@@ -377,5 +388,63 @@ class NotifierTest {
     pass(600);
     assertThat(told("ops")).hasSize(2).last().asString().startsWith("-quorum-lost/");
     assertThat(received.get("pulse")).isEmpty();
+  }
+
+  private StackRevision.Builder addRevision(DeploymentState state) {
+    var number = stack.getRevisionsCount() + 1;
+    var revision = stack.addRevisionsBuilder().setNumber(number).setState(state);
+    revision.getTimeoutBuilder().setSeconds(600);
+    return revision.setCreatedAt(Times.timestamp(now));
+  }
+
+  private List<String> announced(String channel) {
+    return received.get(channel).stream()
+        .flatMap(message -> message.getDeploymentsList().stream())
+        .map(each -> each.getRevision() + " " + each.getResult().name().substring(18))
+        .toList();
+  }
+
+  @Test
+  void eachDeploymentIsAnnouncedOnceWhenItEndsWhoeverLeads() throws Exception {
+    addRevision(DeploymentState.DEPLOYMENT_STATE_DEPLOYED);
+    pass(1);
+    add("ops", AlertChannelSpec.newBuilder().setDeployments(true));
+    add("pager", AlertFormat.ALERT_FORMAT_JSON);
+    addRevision(DeploymentState.DEPLOYMENT_STATE_DEPLOYED).clearTimeout();
+    addRevision(DeploymentState.DEPLOYMENT_STATE_SUPERSEDED);
+    var running = addRevision(DeploymentState.DEPLOYMENT_STATE_DEPLOYING);
+    pass(60);
+    assertThat(received.get("ops")).isEmpty();
+
+    running.setState(DeploymentState.DEPLOYMENT_STATE_FAILED);
+    pass(5);
+    addRevision(DeploymentState.DEPLOYMENT_STATE_DEPLOYED).setRestores(1);
+    begin(new Leader());
+    pass(60);
+    begin(new Leader());
+    pass(60);
+
+    assertThat(announced("ops")).containsExactly("4 FAILED", "5 ROLLED_BACK");
+    assertThat(received.get("pager")).isEmpty();
+  }
+
+  @Test
+  void announcementsOutlastAnOutageOfTheReceiverInMessagesOfLimitedSize() throws Exception {
+    add("ops", AlertChannelSpec.newBuilder().setDeployments(true));
+    refusing = "ops";
+    for (var i = 0; i < 6; i++) {
+      addRevision(DeploymentState.DEPLOYMENT_STATE_DEPLOYED);
+    }
+    pass(5);
+    problems = List.of(DOWN);
+    pass(120);
+    refusing = "";
+    pass(180);
+
+    assertThat(announced("ops")).hasSize(6).doesNotHaveDuplicates().isSorted();
+    assertThat(told("ops")).containsExactly("+node-down/w1");
+    assertThat(received.get("ops"))
+        .extracting(AlertMessage::getDeploymentsCount)
+        .containsExactly(4, 2);
   }
 }

@@ -7,6 +7,9 @@ import static dev.skein.manager.alert.send.Samples.service;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.common.time.Times;
+import dev.skein.proto.v1.DeploymentAnnouncement;
+import dev.skein.proto.v1.DeploymentResult;
+import dev.skein.proto.v1.GitCommit;
 import dev.skein.proto.v1.OutdatedImage;
 import dev.skein.proto.v1.OutdatedImageList;
 import java.util.Collections;
@@ -129,5 +132,45 @@ class AlertTextTest {
 
     assertThat(text.title()).isEqualTo("Skein p\\nq: replicas-failing/a\\r\\nBcc: b");
     assertThat(text.body(_ -> true).lines()).hasSize(3);
+  }
+
+  private static DeploymentAnnouncement.Builder deployment(String stack) {
+    return DeploymentAnnouncement.newBuilder()
+        .setStack(stack)
+        .setRevision(7)
+        .setUser("ada")
+        .setResult(DeploymentResult.DEPLOYMENT_RESULT_FAILED)
+        .setCommit(GitCommit.newBuilder().setId("3f2a9c1d55").setSubject("Fix the cart"))
+        .setUserMessage("hotfix")
+        .setDetail("web exits");
+  }
+
+  @Test
+  void anAnnouncementSaysWhoDeployedWhichCode() {
+    var text = new AlertText(message().addDeployments(deployment("shop")).build());
+
+    assertThat(text.title()).isEqualTo("Skein prod: shop failed");
+    assertThat(text.body(_ -> true))
+        .isEqualTo(
+            """
+            Stack shop failed: revision 7, commit 3f2a9c1d, by ada
+            Subject: Fix the cart
+            Message: hotfix
+            Cause: web exits\
+            """);
+  }
+
+  @Test
+  void aFullMessageKeepsTheHeadlineOfEachDeployment() {
+    var message = message().addProblems(nodeDown());
+    for (var i = 0; i < 4; i++) {
+      message.addDeployments(deployment("s" + i).setDetail("x".repeat(400)));
+    }
+
+    var body = new AlertText(message.build()).body(text -> text.length() <= 1_000);
+
+    assertThat(body)
+        .hasSizeLessThanOrEqualTo(1_000)
+        .contains("Node w1 is down.", "Stack s0 failed", "Cause: xxx", "Stack s3 failed");
   }
 }

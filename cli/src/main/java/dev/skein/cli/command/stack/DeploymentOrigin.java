@@ -26,7 +26,7 @@ final class DeploymentOrigin {
   static final Flag MESSAGE =
       Flag.string("message", 'm', "text", "Describe the deployment in the history and in alerts");
 
-  private static final Duration GIT_LIMIT = Duration.ofSeconds(5);
+  private static final Duration GIT_LIMIT = Duration.ofSeconds(10);
 
   private final Future<GitCommit> commit;
   private final String message;

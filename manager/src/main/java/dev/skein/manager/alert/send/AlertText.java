@@ -7,6 +7,7 @@ import dev.skein.model.image.OutdatedImageText;
 import dev.skein.proto.v1.AlertMessage;
 import dev.skein.proto.v1.Condition;
 import dev.skein.proto.v1.Problem;
+import dev.skein.proto.v1.ProblemType;
 import java.time.Duration;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
@@ -21,6 +22,7 @@ import java.util.stream.Collectors;
 /// A message as plain text for people: a title, and a paragraph for each cause and each recovery.
 final class AlertText {
   private static final int FOLLOWERS_SHOWN = 8;
+  private static final int FAILED_DEPLOYMENTS_SHOWN = 2;
   private static final int NAME_CHARACTERS_MAX = 80;
   private static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("uuuu-MM-dd HH:mm 'UTC'", Locale.ROOT).withZone(ZoneOffset.UTC);
@@ -174,6 +176,11 @@ final class AlertText {
     if (!followers.isEmpty()) {
       lines.add("It also causes " + ids(followers, FOLLOWERS_SHOWN) + ".");
     }
+    // A deployment usually fails because a service does, and only its own cause names the commit.
+    followers.stream()
+        .filter(follower -> follower.getType() == ProblemType.PROBLEM_TYPE_DEPLOYMENT_FAILED)
+        .limit(FAILED_DEPLOYMENTS_SHOWN)
+        .forEach(follower -> lines.add(UserText.oneLine(follower.getCause())));
     lines.removeIf(String::isEmpty);
     return String.join("\n", lines);
   }

@@ -12,6 +12,7 @@ import dev.skein.proto.v1.DeploymentResult;
 import dev.skein.proto.v1.GitCommit;
 import dev.skein.proto.v1.OutdatedImage;
 import dev.skein.proto.v1.OutdatedImageList;
+import dev.skein.proto.v1.ProblemType;
 import java.util.Collections;
 import org.junit.jupiter.api.Test;
 
@@ -132,6 +133,17 @@ class AlertTextTest {
 
     assertThat(text.title()).isEqualTo("Skein p\\nq: replicas-failing/a\\r\\nBcc: b");
     assertThat(text.body(_ -> true).lines()).hasSize(3);
+  }
+
+  @Test
+  void aFailedDeploymentNamesItsCommitAlsoIfItFollowsFromAnotherProblem() {
+    var failed =
+        service("shop", "Revision 3 from commit 3f2a9c1d failed.")
+            .setType(ProblemType.PROBLEM_TYPE_DEPLOYMENT_FAILED)
+            .setCausedBy("node-down/w1");
+    var text = new AlertText(message().addProblems(nodeDown()).addProblems(failed).build());
+
+    assertThat(text.body(_ -> true)).endsWith("\nRevision 3 from commit 3f2a9c1d failed.");
   }
 
   private static DeploymentAnnouncement.Builder deployment(String stack) {

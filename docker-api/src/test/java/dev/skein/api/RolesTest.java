@@ -98,7 +98,7 @@ class RolesTest {
       volume-job.inspect  | 404 403     404     404 | any
       volume-job.cancel   | 403 403     404     404 | any
       volume.snapshots    | 403 403     400     400
-      volume.backup       | 403 403     404/403 404 | $S_data | {}
+      volume.backup       | 403 403     400/403 400 | $S_data | {}
       volume.restore      | 403 403     400     400 | | {}
       volume.rename       | 403 403     400/403 400 | $S_data | {"NewName": "$S_data"}
       stack.list          | 200 200     200     200

@@ -1,5 +1,9 @@
 package dev.skein.api;
 
+import dev.skein.state.ClusterState;
+import dev.skein.proto.v1.Repository;
+import dev.skein.manager.volume.backup.RepositoryKeys;
+import dev.skein.manager.volume.backup.VolumeBackupService;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -173,6 +177,7 @@ final class TwoStacks implements AutoCloseable {
             Thread::startVirtualThread),
         execs,
         new ClusterVolumeService(store, mutations, questions, Map::of, ids, clock),
+        new VolumeBackupService(store, mutations, questions, new UnusedKeys(), "", ids, clock),
         new DashboardService(store, List::of, events, stats, problems, clock),
         new UsageService(store, usage, clock),
         new CapacityService(store, usage, questions, mutations, ids, clock),
@@ -344,5 +349,18 @@ final class TwoStacks implements AutoCloseable {
     events.close();
     usage.close();
     logThread.close();
+  }
+
+  private static final class UnusedKeys implements RepositoryKeys {
+    @Override
+    public Repository addWorkerKey(ClusterState state, Repository repository, boolean create)
+        throws IOException {
+      throw new IOException("this test has no restic");
+    }
+
+    @Override
+    public void reseal(ClusterState state, Repository repository) throws IOException {
+      throw new IOException("this test has no restic");
+    }
   }
 }

@@ -1,5 +1,7 @@
 package dev.skein.manager.review;
 
+import dev.skein.manager.volume.admission.VolumeBackupRules;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_BACKUP;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_EDIT;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_PUBLIC_PORT;
@@ -161,7 +163,7 @@ final class ServiceLosses {
   private void backups() {
     var old = was.getVolumeBackup();
     var next = is.getVolumeBackup();
-    if (old.getSchedule().isEmpty()) {
+    if (old.getSchedule().isEmpty() || (old.getInherited() && !hasData())) {
       return;
     } else if (next.getSchedule().isEmpty()) {
       addNeedingConsent(
@@ -179,6 +181,12 @@ final class ServiceLosses {
                 target));
       }
     }
+  }
+
+  /// A replica claims the anonymous volumes to which it has written.
+  private boolean hasData() {
+    return VolumeBackupRules.namesData(was)
+        || !VolumeClaimHolders.of(after, name).isEmpty();
   }
 
   private void variables() {

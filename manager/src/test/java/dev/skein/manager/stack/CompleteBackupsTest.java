@@ -1,5 +1,7 @@
 package dev.skein.manager.stack;
 
+import dev.skein.manager.review.ChangeReview;
+import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -116,6 +118,26 @@ class CompleteBackupsTest extends ReviewedStack {
   void aVolumeOfTheNodeCannotBeExcluded() {
     spec("db").getVolumeBackupBuilder().addExclude(container("db").getMounts(0).getTarget());
     assertThatThrownBy(this::dryRun).hasMessageContaining("can't exclude");
+  }
+
+  @Test
+  void onlyAServiceWithDataLosesTheScheduleOfItsStack() throws Rejection {
+    addRepository();
+    container("db").clearMounts();
+    mount("db", "data");
+    for (var name : List.of("db", "web")) {
+      spec(name).getVolumeBackupBuilder().setSchedule("@yearly").setInherited(true);
+    }
+    deployed();
+    var before = world.state();
+    for (var name : List.of("db", "web")) {
+      var changed = service(name).toBuilder();
+      changed.getSpecBuilder().clearVolumeBackup();
+      world.change(ChangeSets.update(changed.build()));
+    }
+
+    assertThat(Losses.texts(ChangeReview.of(before, world.state())))
+        .singleElement().asString().contains("db loses its backup schedule");
   }
 
   @Test

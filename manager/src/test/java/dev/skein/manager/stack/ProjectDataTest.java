@@ -336,7 +336,7 @@ class ProjectDataTest extends StackWorld {
     assertThat(warningsOfTheFileAsStore())
         .singleElement()
         .asString()
-        .contains("does not get the data that shop_db has in the volume shop_data", "\"name:\"");
+        .contains("does not get the data that shop_db has in the volume shop_data", "store && skein volume rename shop_data store_data");
   }
 
   @Test
@@ -347,6 +347,6 @@ class ProjectDataTest extends StackWorld {
         .singleElement()
         .asString()
         .contains("does not get the data that shop_db has", "correct for a separate environment")
-        .doesNotContain("\"name:\"");
+        .contains("skein stack rm shop && skein volume rename shop_data store_data");
   }
 }

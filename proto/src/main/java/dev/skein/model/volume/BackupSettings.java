@@ -31,6 +31,17 @@ public final class BackupSettings {
     return spec.getVolumeBackup().toBuilder().clearExclude().build();
   }
 
+  /// Whether two services that share a volume ask for different backups of it. A service's own
+  /// settings take precedence over those of the stack.
+  public static boolean conflict(ServiceSpec one, ServiceSpec other) {
+    var first = withoutExclusions(one).toBuilder();
+    var second = withoutExclusions(other).toBuilder();
+    if (first.getInherited() && second.getInherited()) {
+      return !first.clearInclude().build().equals(second.clearInclude().build());
+    }
+    return !first.getInherited() && !second.getInherited() && !first.build().equals(second.build());
+  }
+
   /// Returns the targets that [#EXCLUDE_LABEL] names.
   public static List<String> excludedByLabel(ServiceSpec spec) {
     return Stream.of(spec.getLabelsOrDefault(EXCLUDE_LABEL, "").split(","))

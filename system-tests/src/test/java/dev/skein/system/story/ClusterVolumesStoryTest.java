@@ -1,5 +1,6 @@
 package dev.skein.system.story;
 
+import java.util.Map;
 import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -68,5 +69,49 @@ final class ClusterVolumesStoryTest {
     cli.ok(words("stack rm --volumes staging"));
 
     assertThat(cli.ok(words("volume ls --cluster -q"))).isEqualToIgnoringNewLines("shop_data");
+
+    aDeployerProtectsAStackAndRenamesItsVolume();
+  }
+
+  private void aDeployerProtectsAStackAndRenamesItsVolume() throws Exception {
+    cli.ok(words("user create alice --role deployer --stack blog"));
+    var token = Map.of("SKEIN_TOKEN", cli.ok(words("token create alice")).strip());
+    var alice = new Cli(CLUSTER.node("m1").host(), Cli.NO_HOME, token);
+    var text =
+        """
+        x-skein:
+          backup: {schedule: "@yearly"}
+        services:
+          web: &app
+            image: %s
+            command: [sleep, "100000"]
+            restart: always
+            init: true
+            network_mode: none
+            deploy: {update_config: {monitor: 1ms}}
+          db: {<<: *app, volumes: ["KEY:/data"]}
+        volumes: {KEY: {}}
+        """
+            .formatted(CLUSTER.image());
+    cli.ok(words("user update alice --share-add image:" + CLUSTER.image().replaceFirst(":[^:/]*$", "")));
+    var file = Files.writeString(directory.resolve("blog.yaml"), text.replace("KEY", "data"));
+    var deploy = words("stack deploy -c ? blog", file.toString());
+    assertThat(alice.run(deploy).toString()).contains("is deployed").doesNotContain("Warning");
+    alice.ok(words("exec blog_db sh -c ?", "echo first >/data/post"));
+    alice.ok(words("volume backup blog_data"));
+    assertThat(alice.ok(words("volume snapshots"))).contains("blog_data").doesNotContain("shop");
+    assertThat(alice.fails(words("volume restore shop_data --as blog_stolen"))).contains("none of your stacks");
+    alice.ok(words("exec blog_db sh -c ?", "echo second >/data/post"));
+
+    Files.writeString(file, text.replace("KEY", "posts"));
+    assertThat(alice.fails(deploy)).contains("skein service stop blog_db && skein volume rename blog_data blog_posts");
+    alice.ok(words("service stop blog_db"));
+    alice.ok(words("volume rename blog_data blog_posts"));
+    alice.ok(deploy);
+    assertThat(alice.ok(words("exec blog_db cat /data/post"))).isEqualToIgnoringNewLines("second");
+
+    alice.ok(words("volume restore blog_data --as blog_posts --overwrite"));
+    Tasks.awaitRunning(CLUSTER.node("m1"), "blog_db", 1);
+    assertThat(alice.ok(words("exec blog_db cat /data/post"))).isEqualToIgnoringNewLines("first");
   }
 }

@@ -37,6 +37,7 @@ final class ProjectConverter {
   private final StackFiles configs;
   private final RelativeBinds binds;
   private final StackMounts mounts;
+  private final BackupKeys backups;
   private final ServiceDependencies links;
 
   ProjectConverter(StackNamespace namespace, ComposeKey root, BindReport cluster) {
@@ -47,6 +48,7 @@ final class ProjectConverter {
     secrets = new StackFiles(namespace, root.get("secrets"), OfflineSpecCheck.SECRET_BYTES);
     configs = new StackFiles(namespace, root.get("configs"), OfflineSpecCheck.CONFIG_BYTES);
     binds = new RelativeBinds(namespace, root, cluster);
+    backups = new BackupKeys(root);
     mounts = new StackMounts(namespace, root, binds);
     links = new ServiceDependencies(namespace.stack(), root.get("services"));
   }
@@ -147,6 +149,7 @@ final class ProjectConverter {
       JobTriggers.map(service, spec);
     }
     JobTriggers.checkDependencies(service, root.get("services"));
+    backups.map(service, spec);
     spec.addAllRoutes(RouteKeys.map(service, secrets));
     var own = composeOnly(service);
     return own.isEmpty() ? spec : spec.putLabels(ComposeOnlyFields.LABEL, String.join(":", own));

@@ -60,11 +60,6 @@ final class SkeinKeys {
       spec.setAutoscale(Autoscale.getDefaultInstance());
       OptionKeys.mapStrictly(service, KEY + ".autoscale", spec);
     }
-    if (given.has("backup")) {
-      spec.setVolumeBackup(VolumeBackupConfig.getDefaultInstance());
-      OptionKeys.mapStrictly(service, KEY + ".backup", spec);
-      OptionKeys.mapStrictly(service, KEY + ".backup.keep", spec);
-    }
     if (given.get("standby").value() instanceof ComposeValue.Scalar) {
       if (given.get("standby").isTrue()) {
         spec.setStandby(StandbyConfig.getDefaultInstance());

@@ -108,9 +108,11 @@ public final class StackExporter {
     var steps = takeSteps();
     specs.forEach((name, spec) -> keys.put(name, key(name, spec)));
     var services = new YamlMapping();
+    var backups = new StackBackupFields();
     for (var each : keys.entrySet()) {
       var name = each.getKey();
       var spec = requireNonNull(specs.get(name));
+      backups.read(each.getValue(), spec);
       var service = service(each.getValue(), spec, false);
       var hooks = new ArrayList<YamlMapping>();
       for (var step : steps.getOrDefault(name, Map.of()).values()) {
@@ -143,6 +145,7 @@ public final class StackExporter {
           "a project can't be named %1$s: deploy it with `skein stack deploy %1$s`"
               .formatted(stack));
     }
+    backups.addTo(file, services);
     var jobs = JobFields.take(services);
     declared.addTo(file.set("services", services).put("jobs", jobs));
     return file;

@@ -1,5 +1,6 @@
 package dev.skein.cli.compose.model;
 
+import java.util.LinkedHashMap;
 import dev.skein.cli.framework.Flag;
 import dev.skein.common.text.LetterCase;
 import java.nio.charset.StandardCharsets;
@@ -84,6 +85,14 @@ public final class ComposeKey {
   /// Returns this key with another value. A problem that both values have is reported once.
   public ComposeKey withValue(ComposeValue other) {
     return new ComposeKey(project, problems, warned, path, name, other);
+  }
+
+  /// Returns this key with a mapping that has only one value, at a path such as `deploy.mode`.
+  public ComposeKey holding(String keys, ComposeValue inner) {
+    for (var key : List.of(keys.split("\\.", -1)).reversed()) {
+      inner = new ComposeValue.Mapping(inner.place(), new LinkedHashMap<>(Map.of(key, inner)));
+    }
+    return new ComposeKey(project, problems, warned, path, name, inner);
   }
 
   /// Returns the key at a path such as `deploy.mode`.

@@ -26,6 +26,9 @@ public record ComposeProject(
   /// The key that marks a service's bind whose source was written as a relative path.
   public static final String RELATIVE = "#relative";
 
+  /// The key of a service that holds the top-level backup of the included project that it is from.
+  public static final String INCLUDED_BACKUP = "x-included-backup";
+
   /// The key that marks a job. In [#root], jobs are among the services.
   public static final String TRIGGERS = "triggers";
 

@@ -300,17 +300,26 @@ final class ComposeYamlReader {
     }
     var isRecord = type.kind() == Kind.RECORD;
     var isService = type.name().equals("service") || type.name().equals("job");
-    if (isRecord && SkeinExtension.resembles(name) && !(isService && name.equals("x-skein"))) {
-      // At the top level it may hold an anchor, whose aliases have the value already.
-      if (!type.name().equals("file") || node.getAnchor().isEmpty()) {
-        context.error(
+    var isFile = type.name().equals("file");
+    if (isFile && SkeinExtension.resembles(name) && node.getAnchor().isPresent()) {
+      // It only holds an anchor, whose aliases have the value already.
+      if (name.equals("x-skein") && SkeinExtension.hasBackup(node)) {
+        context.warn(
             place,
             key,
-            isService
-                ? "unknown key: did you mean \"x-skein\"?"
-                : "has no effect here: write x-skein directly under a service");
+            "has an anchor, so its backup covers only the services that use the anchor: to cover"
+                + " all, write it without one");
       }
       return;
+    }
+    if (isRecord && SkeinExtension.resembles(name)) {
+      if (!isService && !isFile) {
+        context.error(place, key, "has no effect here: write x-skein directly under a service");
+        return;
+      } else if (!name.equals("x-skein")) {
+        context.error(place, key, "unknown key: did you mean \"x-skein\"?");
+        return;
+      }
     }
     if (isRecord && !name.startsWith("x-") && !type.fields().containsKey(name)) {
       rules.unknown(name, type, key, place);

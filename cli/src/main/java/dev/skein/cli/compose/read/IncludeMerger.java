@@ -156,6 +156,7 @@ final class IncludeMerger {
     var home = own.isEmpty() ? sources.getFirst().path().resolveSibling("") : Path.of(own);
     var inner = variablesOf(include, home);
     var project = new IncludeMerger(context, home, inner, chain).of(sources);
+    SkeinExtension.passToServices(context, project);
     project
         .entries()
         .keySet()

@@ -112,7 +112,7 @@ class HonouredOrRefusedTest {
       delimiter = '|',
       textBlock =
           """
-          x-skein: {backup: {schedule: daily}}                    | x-skein
+          x-skein: {canary: 1}                                    | x-skein.canary
           x-skien: {backup: {schedule: daily}}                    | x-skien
           volumes: {data: {x-skein: {backup: {}}}}                | volumes.data.x-skein
           networks: {default: {enable_ipv4: false}}               | networks.default.enable_ipv4

@@ -92,6 +92,27 @@ class StackExporterTest {
   }
 
   @Test
+  void theStacksBackupsStayAtTheTopLevel(@TempDir Path project) throws IOException {
+    var original =
+        convert(
+            project,
+            """
+            name: shop
+            x-skein: {backup: {schedule: "@daily", keep: {daily: 7}}}
+            services:
+              cache: {image: a:1, restart: always, x-skein: {backup: false}}
+              db: {image: a:1, restart: always, x-skein: {backup: {command: dump}}}
+              web: {image: a:1, restart: always, volumes: ["/srv/a:/a"], x-skein: {backup: {exclude: [/a]}}}
+            """);
+    serve(original);
+
+    var export = cli.run("stack", "export", "shop");
+
+    assertThat(export.err()).isEmpty();
+    assertThat(convert(project, export.out())).isEqualTo(original);
+  }
+
+  @Test
   void aLanKeepsItsSubnetEvenInTheClustersPool(@TempDir Path project) throws IOException {
     var original =
         convert(

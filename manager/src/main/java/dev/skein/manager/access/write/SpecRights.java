@@ -122,7 +122,11 @@ record SpecRights(Tenant tenant, ClusterState state, ServiceSpec spec, DeployerD
         denials.requireShared(SHARE_KIND_VOLUME, mount.getSource(), why);
         if (BackupSettings.isSet(spec)) {
           // A backup would freeze or stop the volume's other users, and delete their snapshots.
-          throw denials.adminOnly("backups of the shared volume " + mount.getSource());
+          throw spec.getVolumeBackup().getInherited()
+              ? denials.of(
+                  "only an admin may back up the shared volume %s: write \"x-skein: {backup: false}\" under the service"
+                      .formatted(mount.getSource()))
+              : denials.adminOnly("backups of the shared volume " + mount.getSource());
         }
         if (spec.hasStandby()) {
           // A standby would freeze those users too, and a failover would lose their writes.

@@ -1,5 +1,8 @@
 package dev.skein.manager.stack.weakpoint;
 
+import dev.skein.manager.volume.admission.OmittedMounts;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
+import dev.skein.manager.access.owner.VolumeName;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
@@ -91,6 +94,19 @@ final class ExaminedService {
     var least =
         spec.hasAutoscale() ? Defaults.autoscaleMin(spec.getAutoscale()) : Defaults.replicas(spec);
     return Defaults.isReplicated(spec) && least == 1;
+  }
+
+  /// Whether a top-level schedule would cover this service, and no other service would make the
+  /// deployment fail or have its own settings changed.
+  boolean canBackUpStack() {
+    var prefix = Stacks.owner(spec) + "_";
+    return stack.stream()
+        .allMatch(each ->
+            !each.hasVolumeBackup()
+                && OmittedMounts.undeclared(each).isEmpty()
+                && VolumeName.in(each).stream().allMatch(it -> it.start().startsWith(prefix))
+                && (VolumeBackupRules.obstacle(each).isEmpty()
+                    || DataMount.written(each.getTaskTemplate()).isEmpty()));
   }
 
   /// Whether the file says what kind of software this is.

@@ -205,8 +205,8 @@ final class VolumeWeakPoints {
           point.setAdvice(
               repositories == 0
                   ? "An admin adds a repository with \"skein volume repository add\". Then set a"
-                      + " schedule in x-skein.backup."
-                  : "Set a schedule and one of the cluster's repositories in x-skein.backup."));
+                      + " schedule in the file's top-level x-skein.backup."
+                  : "Set a schedule and one of the cluster's repositories in the file's top-level x-skein.backup."));
     }
     var undeclared = OmittedMounts.undeclared(service.spec);
     if (!undeclared.isEmpty()) {
@@ -215,7 +215,9 @@ final class VolumeWeakPoints {
               "Set a schedule in x-skein.backup, and list %s under its include or exclude."
                   .formatted(String.join(", ", undeclared))));
     }
-    point.addCompose(service.line("x-skein.backup.schedule", "\"0 3 * * *\""));
+    var key = "x-skein.backup.schedule";
+    var daily = "\"0 3 * * *\"";
+    point.addCompose(service.canBackUpStack() ? key + ": " + daily : service.line(key, daily));
     return Optional.of(
         point.setAdvice(
             service.withSkeinsClient(

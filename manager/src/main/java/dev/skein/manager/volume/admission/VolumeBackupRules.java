@@ -168,7 +168,7 @@ public final class VolumeBackupRules {
       return List.of();
     }
     var _ = repository(state, spec.getVolumeBackup().getRepository());
-    if (!namesData(spec)) {
+    if (!namesData(spec) && !spec.getVolumeBackup().getInherited()) {
       return List.of(
           "service %s mounts no named volume, so its backups hold only anonymous volumes, if it has any"
               .formatted(spec.getName()));
@@ -194,8 +194,7 @@ public final class VolumeBackupRules {
         .filter(other -> Stacks.owner(Kinds.SERVICE, other).equals(stack))
         .map(Service::getSpec)
         .filter(other -> BackupSettings.isSet(other) && !other.getName().equals(spec.getName()))
-        .filter(other ->
-            !BackupSettings.withoutExclusions(other).equals(BackupSettings.withoutExclusions(spec)))
+        .filter(other -> BackupSettings.conflict(other, spec))
         .filter(other ->
             VolumeLocator.volumesOf(other.getTaskTemplate()).stream()
                 .anyMatch(name -> volumes.contains(name) && !name.contains(".Service.")))

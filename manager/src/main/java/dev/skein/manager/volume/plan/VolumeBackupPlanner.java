@@ -176,12 +176,8 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
     if (users.stream().anyMatch(user -> OldDefaults.hasLongPauseLimit(state.cluster(), user))) {
       job.setBackup(OldDefaults.withLongPauseLimit(job.getBackup()));
     }
-    var settings =
-        users.stream()
-            .map(Service::getSpec)
-            .filter(BackupSettings::isSet)
-            .map(BackupSettings::withoutExclusions);
-    if (settings.distinct().count() > 1) {
+    var specs = users.stream().map(Service::getSpec).filter(BackupSettings::isSet).toList();
+    if (specs.stream().anyMatch(one -> specs.stream().anyMatch(it -> BackupSettings.conflict(one, it)))) {
       // One service's retention must not delete snapshots that another service keeps.
       job.getBackupBuilder().clearKeepLast().clearKeepDaily().clearKeepWeekly().clearKeepMonthly();
     }

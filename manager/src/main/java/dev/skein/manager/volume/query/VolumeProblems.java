@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.query;
 
+import dev.skein.manager.stack.state.Stacks;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_BACKUP_FAILED;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_BACKUP_MISSING;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
@@ -186,13 +187,16 @@ public record VolumeProblems(ClusterState state, Instant now) {
             "--backup-%s-add %s"
                 .formatted(isCovered(mount) ? "exclude" : "include", mount.target()))
         .forEach(flags::add);
-    return "Run %s\"skein service update %s %s\"."
+    return "Run %s\"skein service update %s %s\"%s."
         .formatted(
             state.objects(Kinds.REPOSITORY).isEmpty()
                 ? "\"skein volume repository add NAME URL --password-secret SECRET\", then "
                 : "",
             String.join(" ", flags),
-            name);
+            name,
+            service != null && Stacks.isInProject(state, service) && !spec.hasVolumeBackup()
+                ? ", or cover the whole stack with a schedule in its file's top-level x-skein.backup"
+                : "");
   }
 
   private Stream<Problem> repositories() {

@@ -275,12 +275,13 @@ public final class VolumeBackupStates {
   }
 
   /// The service whose setting applies to the whole group: by name, the first with a schedule, or
-  /// else the first with a setting. Null if none has one.
+  /// else the first with a setting. Own settings come before the stack's. Null if none has one.
   public static @Nullable Service backupService(ClusterState state, VolumeGroup group) {
     return users(state, group).stream()
         .filter(service -> BackupSettings.isSet(service.getSpec()))
         .min(
             Comparator.comparing((Service it) -> cron(it) == null)
+                .thenComparing(it -> it.getSpec().getVolumeBackup().getInherited())
                 .thenComparing(it -> it.getSpec().getName()))
         .orElse(null);
   }

@@ -1,5 +1,8 @@
 package dev.skein.worker.volume.store;
 
+import dev.skein.model.volume.Mounts;
+import dev.skein.proto.v1.NodeVolumeNames;
+import dev.skein.proto.v1.RenameQuestion;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -55,5 +58,46 @@ class VolumeStoreTest {
     var copy = copies.list(_ -> false).getFirst();
     assertThat(Path.of(copy.getPath(), "_data", "rows")).hasContent("kept");
     assertThat(copies.sweep(Instant.EPOCH, _ -> true)).isEqualTo("1970-01-02T00:00:00Z");
+  }
+
+  @Test
+  void aRenameKeepsTheFilesAndReplacesNothing(@TempDir Path root) throws Exception {
+    var store = new VolumeStore(root, InstantSource.fixed(Instant.EPOCH));
+    var label = "com.docker.stack.namespace";
+    var request = CreateVolumeRequest.newBuilder().setName("shop_db").putLabels(label, "shop");
+    var volume = store.acquire(request.build(), "t", "/db");
+    var inode = Files.getAttribute(Files.writeString(Path.of(volume.getMountpoint(), "rows"), "kept"), "unix:ino");
+    store.create(request.setName("taken").build());
+    var rename = RenameQuestion.newBuilder().setFrom("shop_db").setStack("store");
+
+    assertThatThrownBy(() -> store.rename(rename.setTo("taken").build(), _ -> false)).hasMessageContaining("exists already");
+    assertThatThrownBy(() -> store.rename(rename.setTo("../out").build(), _ -> false)).hasMessageContaining("invalid volume name");
+    assertThatThrownBy(() -> store.rename(rename.setTo("store_db").build(), "t"::equals)).hasMessageContaining("in use");
+    store.rename(rename.build(), _ -> false);
+    store.release(_ -> true);
+
+    assertThat(store.names()).containsExactly("store_db", "taken");
+    var renamed = store.get("store_db");
+    assertThat(Files.getAttribute(Path.of(renamed.getMountpoint(), "rows"), "unix:ino")).isEqualTo(inode);
+    assertThat(renamed.getLabelsMap()).containsEntry(label, "store");
+    assertThat(store.users("store_db")).isEmpty();
+  }
+
+  @Test
+  void aRenameOnASecondDiskCompletesAfterACrash(@TempDir Path directory) throws Exception {
+    var store = new VolumeStore(directory.resolve("volumes"), InstantSource.fixed(Instant.EPOCH));
+    var disk = directory.resolve("disk");
+    Files.createDirectories(disk.resolve(VolumeRoots.MARK));
+    var request = CreateVolumeRequest.newBuilder().setName("old").putLabels(Mounts.DISK_LABEL, disk.toString());
+    Files.writeString(Path.of(store.create(request.build()).getMountpoint(), "rows"), "kept");
+    // The daemon died after the first step.
+    store.roots().link("new", store.roots().of("old"));
+    assertThat(store.names()).containsExactly("old");
+
+    store.rename(RenameQuestion.newBuilder().setFrom("old").setTo("new").build(), _ -> false);
+
+    assertThat(VolumeInventory.of(store)).isEqualTo(NodeVolumeNames.newBuilder().addWithData("new").build());
+    assertThat(Path.of(store.get("new").getMountpoint(), "rows")).hasContent("kept").startsWith(disk);
+    assertThat(store.root().resolve("old")).doesNotExist();
   }
 }

@@ -1,7 +1,5 @@
 package dev.skein.manager.review;
 
-import dev.skein.manager.volume.admission.VolumeBackupRules;
-import dev.skein.manager.volume.state.VolumeClaimHolders;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_BACKUP;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_EDIT;
 import static dev.skein.proto.v1.LossType.LOSS_TYPE_PUBLIC_PORT;
@@ -9,6 +7,8 @@ import static dev.skein.proto.v1.LossType.LOSS_TYPE_STANDBY;
 
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
+import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.model.network.AddressLists;
 import dev.skein.model.network.Networks;
 import dev.skein.model.network.Ports;
@@ -185,8 +185,7 @@ final class ServiceLosses {
 
   /// A replica claims the anonymous volumes to which it has written.
   private boolean hasData() {
-    return VolumeBackupRules.namesData(was)
-        || !VolumeClaimHolders.of(after, name).isEmpty();
+    return VolumeBackupRules.namesData(was) || !VolumeClaimHolders.of(after, name).isEmpty();
   }
 
   private void variables() {

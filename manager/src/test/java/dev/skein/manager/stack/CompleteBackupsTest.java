@@ -1,11 +1,10 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.review.ChangeReview;
-import java.util.List;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.skein.common.time.Times;
+import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.proto.v1.MountType;
@@ -14,6 +13,7 @@ import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
 import java.time.Duration;
+import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -137,7 +137,9 @@ class CompleteBackupsTest extends ReviewedStack {
     }
 
     assertThat(Losses.texts(ChangeReview.of(before, world.state())))
-        .singleElement().asString().contains("db loses its backup schedule");
+        .singleElement()
+        .asString()
+        .contains("db loses its backup schedule");
   }
 
   @Test

@@ -336,7 +336,9 @@ class ProjectDataTest extends StackWorld {
     assertThat(warningsOfTheFileAsStore())
         .singleElement()
         .asString()
-        .contains("does not get the data that shop_db has in the volume shop_data", "store && skein volume rename shop_data store_data");
+        .contains(
+            "does not get the data that shop_db has in the volume shop_data",
+            "store && skein volume rename shop_data store_data");
   }
 
   @Test

@@ -1,6 +1,5 @@
 package dev.skein.system.story;
 
-import java.util.Map;
 import static dev.skein.testcluster.Cli.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -9,6 +8,7 @@ import dev.skein.testcluster.Cli;
 import dev.skein.testcluster.TestCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
@@ -93,18 +93,22 @@ final class ClusterVolumesStoryTest {
         volumes: {KEY: {}}
         """
             .formatted(CLUSTER.image());
-    cli.ok(words("user update alice --share-add image:" + CLUSTER.image().replaceFirst(":[^:/]*$", "")));
+    cli.ok(
+        words(
+            "user update alice --share-add image:" + CLUSTER.image().replaceFirst(":[^:/]*$", "")));
     var file = Files.writeString(directory.resolve("blog.yaml"), text.replace("KEY", "data"));
     var deploy = words("stack deploy -c ? blog", file.toString());
     assertThat(alice.run(deploy).toString()).contains("is deployed").doesNotContain("Warning");
     alice.ok(words("exec blog_db sh -c ?", "echo first >/data/post"));
     alice.ok(words("volume backup blog_data"));
     assertThat(alice.ok(words("volume snapshots"))).contains("blog_data").doesNotContain("shop");
-    assertThat(alice.fails(words("volume restore shop_data --as blog_stolen"))).contains("none of your stacks");
+    assertThat(alice.fails(words("volume restore shop_data --as blog_stolen")))
+        .contains("none of your stacks");
     alice.ok(words("exec blog_db sh -c ?", "echo second >/data/post"));
 
     Files.writeString(file, text.replace("KEY", "posts"));
-    assertThat(alice.fails(deploy)).contains("skein service stop blog_db && skein volume rename blog_data blog_posts");
+    assertThat(alice.fails(deploy))
+        .contains("skein service stop blog_db && skein volume rename blog_data blog_posts");
     alice.ok(words("service stop blog_db"));
     alice.ok(words("volume rename blog_data blog_posts"));
     alice.ok(deploy);

@@ -1,17 +1,17 @@
 package dev.skein.cli.compose.convert;
 
-import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.compose.model.ComposeProject;
 import dev.skein.cli.compose.model.ComposeValue;
-import dev.skein.model.volume.DataMount;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.OutsideMount;
-import java.util.function.Predicate;
+import dev.skein.model.volume.DataMount;
+import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeBackupConfig;
-import dev.skein.manager.volume.admission.VolumeBackupRules;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /// Maps `x-skein.backup`. The top-level key applies to every service, because only the nodes know
 /// which images declare volumes. A service's own key changes single settings, or is `false`.
@@ -25,7 +25,8 @@ final class BackupKeys {
     this.root = root;
     for (var entry : root.get(SkeinKeys.KEY).entries()) {
       if (!entry.name().equals("backup")) {
-        entry.error("has no effect here: write it under a service. Only backup covers a whole stack");
+        entry.error(
+            "has no effect here: write it under a service. Only backup covers a whole stack");
       }
     }
     stack = root.get(SkeinKeys.KEY).has("backup") ? read(root) : null;
@@ -105,7 +106,8 @@ final class BackupKeys {
         .addAllExclude(defaults.getExcludeList().stream().filter(applies).toList())
         .mergeFrom(own)
         .setInherited(
-            given.entries().stream().allMatch(it -> List.of("include", "exclude").contains(it.name())))
+            given.entries().stream()
+                .allMatch(it -> List.of("include", "exclude").contains(it.name())))
         .build();
   }
 }

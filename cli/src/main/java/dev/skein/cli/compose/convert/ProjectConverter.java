@@ -149,7 +149,9 @@ final class ProjectConverter {
       JobTriggers.map(service, spec);
     }
     JobTriggers.checkDependencies(service, root.get("services"));
-    backups.map(service, spec);
+    if (isNamed) {
+      backups.map(service, spec);
+    }
     spec.addAllRoutes(RouteKeys.map(service, secrets));
     var own = composeOnly(service);
     return own.isEmpty() ? spec : spec.putLabels(ComposeOnlyFields.LABEL, String.join(":", own));

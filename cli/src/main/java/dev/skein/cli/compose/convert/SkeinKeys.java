@@ -18,7 +18,6 @@ import dev.skein.proto.v1.SessionAffinity;
 import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.TrafficPolicy;
 import dev.skein.proto.v1.UpdateConfig;
-import dev.skein.proto.v1.VolumeBackupConfig;
 import java.util.List;
 import java.util.TreeSet;
 import java.util.stream.Stream;

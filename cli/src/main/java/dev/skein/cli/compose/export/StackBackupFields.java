@@ -1,13 +1,13 @@
 package dev.skein.cli.compose.export;
 
-import java.util.HashSet;
 import com.google.gson.JsonObject;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
-import java.util.Objects;
-import java.util.Set;
 import dev.skein.cli.compose.model.UnreadFields;
 import dev.skein.cli.compose.model.YamlMapping;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /// Writes the backup settings that services have from their stack as the top-level key.
 final class StackBackupFields {
@@ -30,7 +30,8 @@ final class StackBackupFields {
     if (shared.size() != 1
         || keys.stream()
             .filter(key -> backup(services, key) != null)
-            .anyMatch(key -> !settings(services, key).keySet().containsAll(shared.getFirst().keySet()))) {
+            .anyMatch(
+                key -> !settings(services, key).keySet().containsAll(shared.getFirst().keySet()))) {
       return;
     }
     for (var key : keys) {

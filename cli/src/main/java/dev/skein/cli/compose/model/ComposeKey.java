@@ -1,6 +1,5 @@
 package dev.skein.cli.compose.model;
 
-import java.util.LinkedHashMap;
 import dev.skein.cli.framework.Flag;
 import dev.skein.common.text.LetterCase;
 import java.nio.charset.StandardCharsets;
@@ -8,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

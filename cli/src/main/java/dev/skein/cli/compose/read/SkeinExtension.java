@@ -1,12 +1,12 @@
 package dev.skein.cli.compose.read;
 
-import java.util.List;
-import dev.skein.cli.compose.model.ComposeProject;
-import dev.skein.cli.compose.model.ComposeValue;
 import static dev.skein.cli.compose.read.ValueAccess.child;
 import static dev.skein.cli.compose.read.ValueAccess.entries;
 
+import dev.skein.cli.compose.model.ComposeProject;
+import dev.skein.cli.compose.model.ComposeValue;
 import dev.skein.common.text.LetterCase;
+import java.util.List;
 import java.util.regex.Pattern;
 import org.snakeyaml.engine.v2.nodes.MappingNode;
 import org.snakeyaml.engine.v2.nodes.Node;
@@ -31,18 +31,21 @@ final class SkeinExtension {
   static boolean hasBackup(Node extension) {
     return extension instanceof MappingNode mapping
         && mapping.getValue().stream()
-            .anyMatch(it -> it.getKeyNode() instanceof ScalarNode key && key.getValue().equals("backup"));
+            .anyMatch(
+                it -> it.getKeyNode() instanceof ScalarNode key && key.getValue().equals("backup"));
   }
 
-  /// Gives an included project's top-level backup to its own services, because the including project
-  /// takes nothing else from its top level.
+  /// Gives an included project's top-level backup to its own services, because the including
+  /// project takes nothing else from its top level.
   static void passToServices(LoadContext context, ComposeValue project) {
     var top = child(project, "x-skein");
-    entries(top).forEach((key, value) -> {
-      if (!key.equals("backup")) {
-        context.error(value.place(), "x-skein." + key, "has no effect here: write it under a service");
-      }
-    });
+    entries(top)
+        .forEach((key, value) -> {
+          if (!key.equals("backup")) {
+            context.error(
+                value.place(), "x-skein." + key, "has no effect here: write it under a service");
+          }
+        });
     var backup = child(top, "backup");
     if (backup == null) {
       return;

@@ -2,23 +2,24 @@ package dev.skein.cli.compose.convert;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import dev.skein.state.ChangeSets;
-import java.nio.file.Files;
-import java.io.IOException;
-import dev.skein.state.Kinds;
-import java.util.List;
-import java.util.Objects;
-import java.nio.file.Path;
-import dev.skein.cli.compose.read.ProjectPrinter;
-import dev.skein.proto.v1.Repository;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
+
 import com.google.protobuf.TextFormat;
-import dev.skein.proto.v1.VolumeBackupConfig;
-import dev.skein.manager.volume.plan.VolumeBackupPlanner;
+import dev.skein.cli.compose.read.ProjectPrinter;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
+import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.proto.v1.Repository;
+import dev.skein.proto.v1.VolumeBackupConfig;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.Kinds;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /// The top-level `x-skein.backup`, through the real reader, admission and planners.
 class BackupKeysTest {
@@ -41,7 +42,7 @@ class BackupKeysTest {
             DAILY
                 + """
                 services:
-                  plain: {image: a}
+                  plain: {image: a, pre_start: [{command: [m], per_replica: true}]}
                   dump: {image: a, x-skein: {backup: {command: dump}}}
                   short: {image: a, x-skein: {backup: {keep: {last: 2}}}}
                   manual: {image: a, x-skein: {backup: {schedule: ""}}}
@@ -57,7 +58,8 @@ class BackupKeysTest {
     assertThat(file.spec("short").getVolumeBackup())
         .isEqualTo(backup("schedule: '@daily' keep_last: 2"));
     assertThat(file.spec("manual").getVolumeBackup()).isEqualTo(backup("keep_daily: 7"));
-    assertThat(List.of("cache", "heir", "agent")).noneMatch(key -> file.spec(key).hasVolumeBackup());
+    assertThat(List.of("cache", "heir", "agent"))
+        .noneMatch(key -> file.spec(key).hasVolumeBackup());
     assertThat(file.warnings()).isEmpty();
   }
 
@@ -75,8 +77,10 @@ class BackupKeysTest {
 
     var inherited = "schedule: '@daily' inherited: true ";
     assertThat(file.spec("db").getVolumeBackup()).isEqualTo(backup(inherited + "include: '/pg'"));
-    assertThat(file.spec("web").getVolumeBackup()).isEqualTo(backup(inherited + "exclude: '/media'"));
-    assertThat(file.spec("other").getVolumeBackup()).isEqualTo(backup(inherited + "exclude: '/pg'"));
+    assertThat(file.spec("web").getVolumeBackup())
+        .isEqualTo(backup(inherited + "exclude: '/media'"));
+    assertThat(file.spec("other").getVolumeBackup())
+        .isEqualTo(backup(inherited + "exclude: '/pg'"));
   }
 
   @Test
@@ -107,14 +111,23 @@ class BackupKeysTest {
   void whatWouldBeLeftOutIsReported() throws IOException {
     var service = "services: {a: {image: a}}";
     assertThat(convert("x-skein: {standby: true}\n" + service).errors())
-        .singleElement().asString().contains("x-skein.standby", "under a service");
+        .singleElement()
+        .asString()
+        .contains("x-skein.standby", "under a service");
     assertThat(convert("x-skein: {backup: true}\n" + service).errors())
-        .singleElement().asString().contains("such as schedule");
+        .singleElement()
+        .asString()
+        .contains("such as schedule");
     assertThat(convert("x-skein: {backup: {shedule: a}}\n" + service).errors())
-        .singleElement().asString().contains("x-skein.backup.shedule: unknown key");
-    var global = "services: {a: {image: a, volumes: ['d:/d'], deploy: {mode: global}}}\nvolumes: {d: {}}";
+        .singleElement()
+        .asString()
+        .contains("x-skein.backup.shedule: unknown key");
+    var global =
+        "services: {a: {image: a, volumes: ['d:/d'], deploy: {mode: global}}}\nvolumes: {d: {}}";
     assertThat(convert(DAILY + global).errors())
-        .singleElement().asString().contains("it is global", "backup: false");
+        .singleElement()
+        .asString()
+        .contains("it is global", "backup: false");
     assertThatThrownBy(() ->
             cluster().deploy(convert(DAILY + "services: {a: {image: a, volumes: ['/srv/d:/d']}}")))
         .hasMessageContaining("would omit /d");
@@ -135,10 +148,15 @@ class BackupKeysTest {
 
     var state = cluster.state();
     var group = VolumeGroup.ofBackups(state, state.nodes().keys().iterator().next());
-    assertThat(group).singleElement().extracting(it -> VolumeBackupStates.backupService(state, it))
+    assertThat(group)
+        .singleElement()
+        .extracting(it -> VolumeBackupStates.backupService(state, it))
         .isEqualTo(state.serviceByName("shop_db"));
     var db = Objects.requireNonNull(state.serviceByName("shop_db")).getSpec();
-    assertThat(VolumeBackupPlanner.draft(state, group.getFirst(), db.getVolumeBackup()).getBackup().getKeepDaily())
+    assertThat(
+            VolumeBackupPlanner.draft(state, group.getFirst(), db.getVolumeBackup())
+                .getBackup()
+                .getKeepDaily())
         .isEqualTo(7);
     var web = Objects.requireNonNull(state.serviceByName("shop_web")).getSpec();
     assertThat(VolumeBackupRules.check(state, web)).isEmpty();

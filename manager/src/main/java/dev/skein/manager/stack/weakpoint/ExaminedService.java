@@ -1,12 +1,12 @@
 package dev.skein.manager.stack.weakpoint;
 
-import dev.skein.manager.volume.admission.OmittedMounts;
-import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.access.owner.VolumeName;
 import dev.skein.manager.plan.schedule.NodeRequirements;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.admission.OmittedMounts;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.replica.ReplicaTraits;
 import dev.skein.model.replica.ReplicaTraits.Trait;

@@ -206,7 +206,8 @@ final class VolumeWeakPoints {
               repositories == 0
                   ? "An admin adds a repository with \"skein volume repository add\". Then set a"
                       + " schedule in the file's top-level x-skein.backup."
-                  : "Set a schedule and one of the cluster's repositories in the file's top-level x-skein.backup."));
+                  : "Set a schedule and one of the cluster's repositories in the file's top-level"
+                      + " x-skein.backup."));
     }
     var undeclared = OmittedMounts.undeclared(service.spec);
     if (!undeclared.isEmpty()) {

@@ -177,7 +177,8 @@ public record VolumeBackupPlanner(IdSource ids) implements Planner {
       job.setBackup(OldDefaults.withLongPauseLimit(job.getBackup()));
     }
     var specs = users.stream().map(Service::getSpec).filter(BackupSettings::isSet).toList();
-    if (specs.stream().anyMatch(one -> specs.stream().anyMatch(it -> BackupSettings.conflict(one, it)))) {
+    if (specs.stream()
+        .anyMatch(one -> specs.stream().anyMatch(it -> BackupSettings.conflict(one, it)))) {
       // One service's retention must not delete snapshots that another service keeps.
       job.getBackupBuilder().clearKeepLast().clearKeepDaily().clearKeepWeekly().clearKeepMonthly();
     }

@@ -1,6 +1,5 @@
 package dev.skein.manager.volume.query;
 
-import dev.skein.manager.stack.state.Stacks;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_BACKUP_FAILED;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_BACKUP_MISSING;
 import static dev.skein.proto.v1.ProblemType.PROBLEM_TYPE_NODE_DOWN;
@@ -11,6 +10,7 @@ import dev.skein.common.time.Times;
 import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.problem.state.Observation;
 import dev.skein.manager.problem.state.Problems;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.plan.DrainMovePlanner;
 import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.manager.volume.state.RepositoryHealth;
@@ -195,7 +195,8 @@ public record VolumeProblems(ClusterState state, Instant now) {
             String.join(" ", flags),
             name,
             service != null && Stacks.isInProject(state, service) && !spec.hasVolumeBackup()
-                ? ", or cover the whole stack with a schedule in its file's top-level x-skein.backup"
+                ? ", or cover the whole stack with a schedule in its file's top-level"
+                    + " x-skein.backup"
                 : "");
   }
 

@@ -1,72 +1,77 @@
 package dev.skein.manager.volume.service;
 
-import dev.skein.state.ClusterState;
-import dev.skein.manager.volume.backup.RepositoryKeys;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import dev.skein.manager.admission.Admission;
-import java.util.ArrayList;
-import dev.skein.proto.v1.BackupVolumeRequest;
-import org.junit.jupiter.api.BeforeEach;
+
 import com.google.protobuf.ByteString;
-import dev.skein.manager.review.ChangeReview;
-import dev.skein.state.ChangeSets;
-import java.util.concurrent.CompletableFuture;
-import dev.skein.proto.v1.Config;
-import java.util.function.Consumer;
-import io.grpc.Context;
-import dev.skein.proto.v1.DispatcherMessage;
-import java.time.Duration;
-import java.util.HashMap;
-import java.util.HashSet;
-import java.io.IOException;
-import dev.skein.state.IdSource;
-import dev.skein.state.Kinds;
-import java.util.List;
-import java.util.Map;
+import com.google.protobuf.TextFormat;
+import dev.skein.common.time.Times;
+import dev.skein.manager.admission.Admission;
 import dev.skein.manager.admission.MutationExecutor;
-import dev.skein.proto.v1.NodeState;
-import java.util.Objects;
-import dev.skein.state.Owners;
-import dev.skein.proto.v1.Principal;
+import dev.skein.manager.plan.World;
+import dev.skein.manager.review.ChangeReview;
+import dev.skein.manager.stack.state.Stacks;
+import dev.skein.manager.volume.backup.RepositoryKeys;
+import dev.skein.manager.volume.backup.VolumeBackupService;
+import dev.skein.manager.volume.plan.VolumeBackupPlanner;
+import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.manager.volume.session.VolumeQueries;
+import dev.skein.manager.volume.state.VolumeGroup;
+import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeRenames;
 import dev.skein.model.access.Principals;
+import dev.skein.proto.v1.BackupVolumeRequest;
+import dev.skein.proto.v1.Config;
+import dev.skein.proto.v1.DispatcherMessage;
+import dev.skein.proto.v1.NodeState;
+import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RenameVolumeRequest;
 import dev.skein.proto.v1.RenamedVolume;
 import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.RestoreVolumeRequest;
-import java.security.SecureRandom;
-import java.util.Set;
 import dev.skein.proto.v1.SnapshotList;
 import dev.skein.proto.v1.SnapshotQuery;
-import java.util.SplittableRandom;
-import dev.skein.manager.stack.state.Stacks;
-import io.grpc.stub.StreamObserver;
 import dev.skein.proto.v1.Task;
-import org.junit.jupiter.api.Test;
-import com.google.protobuf.TextFormat;
-import dev.skein.common.time.Times;
 import dev.skein.proto.v1.User;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.VolumeAnswer;
 import dev.skein.proto.v1.VolumeBackupConfig;
-import dev.skein.manager.volume.plan.VolumeBackupPlanner;
-import dev.skein.manager.volume.backup.VolumeBackupService;
-import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobList;
 import dev.skein.proto.v1.VolumeJobQuery;
-import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.manager.volume.session.VolumeQueries;
-import dev.skein.manager.volume.state.VolumeRenames;
 import dev.skein.proto.v1.VolumeSnapshot;
-import dev.skein.manager.volume.plan.VolumeWorld;
-import dev.skein.manager.plan.World;
+import dev.skein.state.ChangeSets;
+import dev.skein.state.ClusterState;
+import dev.skein.state.IdSource;
+import dev.skein.state.Kinds;
+import dev.skein.state.Owners;
+import io.grpc.Context;
+import io.grpc.stub.StreamObserver;
+import java.io.IOException;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
 
 /// Backups, restores and renames through the leader's real services, admission and planners. The
 /// stack `shop` of the deployer `ann` has its data on node `z`, as has the stack `bank`.
 class VolumeRequestsTest {
   private static final Principal ANN =
-      Principal.newBuilder().setUser("ann").setRole(UserRole.USER_ROLE_DEPLOYER).addStacks("shop").build();
+      Principal.newBuilder()
+          .setUser("ann")
+          .setRole(UserRole.USER_ROLE_DEPLOYER)
+          .addStacks("shop")
+          .build();
   private static final Principal BOB = ANN.toBuilder().setUser("bob").build();
 
   private final World world = VolumeWorld.create("z");
@@ -76,11 +81,13 @@ class VolumeRequestsTest {
   private final List<VolumeSnapshot> snapshots = new ArrayList<>();
   private final VolumeQueries questions = new VolumeQueries(this::answer, ids);
   private final MutationExecutor mutations =
-      new MutationExecutor(world.store(), new Admission(List::of, new SecureRandom()), world::now, Runnable::run);
+      new MutationExecutor(
+          world.store(), new Admission(List::of, new SecureRandom()), world::now, Runnable::run);
   private final ClusterVolumeService volumes =
       new ClusterVolumeService(world.store(), mutations, questions, Map::of, ids, world::now);
   private final VolumeBackupService backups =
-      new VolumeBackupService(world.store(), mutations, questions, new UnusedKeys(), "z", ids, world::now);
+      new VolumeBackupService(
+          world.store(), mutations, questions, new UnusedKeys(), "z", ids, world::now);
   private Principal caller = ANN;
 
   private static final class UnusedKeys implements RepositoryKeys {
@@ -115,7 +122,10 @@ class VolumeRequestsTest {
 
   private void addUser(Principal principal) {
     var user = User.newBuilder().setId(ids.next());
-    user.getSpecBuilder().setName(principal.getUser()).setRole(principal.getRole()).addAllStacks(principal.getStacksList());
+    user.getSpecBuilder()
+        .setName(principal.getUser())
+        .setRole(principal.getRole())
+        .addAllStacks(principal.getStacksList());
     world.change(ChangeSets.create(Kinds.USER, user.build()));
   }
 
@@ -127,13 +137,21 @@ class VolumeRequestsTest {
 
   private void disk(String node, String... names) {
     var isNew = disks.put(node, Set.of(names)) == null;
-    world.node(node, it -> {
-      if (isNew) {
-        it.getDescriptionBuilder().addCapabilitiesBuilder().setName("container").setAvailable(true);
-      }
-      it.getDescriptionBuilder().getVolumesBuilder().clearWithData().addAllWithData(List.of(names));
-      return it;
-    });
+    world.node(
+        node,
+        it -> {
+          if (isNew) {
+            it.getDescriptionBuilder()
+                .addCapabilitiesBuilder()
+                .setName("container")
+                .setAvailable(true);
+          }
+          it.getDescriptionBuilder()
+              .getVolumesBuilder()
+              .clearWithData()
+              .addAllWithData(List.of(names));
+          return it;
+        });
   }
 
   private CompletableFuture<Boolean> answer(String node, DispatcherMessage message) {
@@ -148,7 +166,11 @@ class VolumeRequestsTest {
       answer.setError("/mnt/nas is unplugged");
     } else if (question.hasRename()) {
       var rename = question.getRename();
-      disk(node, disk.stream().map(it -> it.equals(rename.getFrom()) ? rename.getTo() : it).toArray(String[]::new));
+      disk(
+          node,
+          disk.stream()
+              .map(it -> it.equals(rename.getFrom()) ? rename.getTo() : it)
+              .toArray(String[]::new));
     }
     return CompletableFuture.completedFuture(questions.deliver(node, answer.build()));
   }
@@ -176,7 +198,8 @@ class VolumeRequestsTest {
 
   private VolumeJob.Builder draft(String volume) {
     var group = VolumeGroup.of(world.state(), "z", volume);
-    return VolumeBackupPlanner.draft(world.state(), group, VolumeBackupConfig.newBuilder().setKeepLast(1).build());
+    return VolumeBackupPlanner.draft(
+        world.state(), group, VolumeBackupConfig.newBuilder().setKeepLast(1).build());
   }
 
   private VolumeSnapshot.Builder snapshot(String id, String volume) {
@@ -207,7 +230,8 @@ class VolumeRequestsTest {
   }
 
   private RenamedVolume rename(String from, String to) {
-    return call(it -> volumes.rename(RenameVolumeRequest.newBuilder().setName(from).setNewName(to).build(), it));
+    return call(it ->
+        volumes.rename(RenameVolumeRequest.newBuilder().setName(from).setNewName(to).build(), it));
   }
 
   private void stop(String service) {
@@ -236,8 +260,12 @@ class VolumeRequestsTest {
     var end = world.now();
     world.removeService("shop_db").work().passWorking(Duration.ofMinutes(1));
     disk("z", "bank_data");
-    world.state().objects(Kinds.OWNERSHIP).values()
-        .forEach(it -> world.change(ChangeSets.remove(Kinds.OWNERSHIP, it.getId(), it.getVersion())));
+    world
+        .state()
+        .objects(Kinds.OWNERSHIP)
+        .values()
+        .forEach(
+            it -> world.change(ChangeSets.remove(Kinds.OWNERSHIP, it.getId(), it.getVersion())));
     addUser(BOB);
     disks.remove("a");
     world.removeNode("a");
@@ -247,7 +275,9 @@ class VolumeRequestsTest {
     assertThat(listed()).containsExactly("later", "earlier");
     caller = BOB;
     assertThat(listed()).containsExactly("later");
-    assertThat(Times.instant(draft("shop_data").getRetentionSince())).isAfter(end).isBefore(world.now());
+    assertThat(Times.instant(draft("shop_data").getRetentionSince()))
+        .isAfter(end)
+        .isBefore(world.now());
     world.node("z", it -> it.setDescription(it.getDescription().toBuilder().setFeatureLevel(13)));
     assertThat(draft("shop_data").getBackup().getKeepLast()).isZero();
   }
@@ -265,7 +295,8 @@ class VolumeRequestsTest {
             "name: 'shop_data' snapshot: 'other-cluster' overwrite: true", "has no snapshot",
             "name: 'shop_data' paths: '../x' overwrite: true", "invalid path",
             "name: 'shop_data' to: 'a' overwrite: true", "only an admin may move")
-        .forEach((request, reason) -> assertThatThrownBy(() -> restore(request)).hasMessageContaining(reason));
+        .forEach((request, reason) ->
+            assertThatThrownBy(() -> restore(request)).hasMessageContaining(reason));
 
     var restored = restore("name: 'shop_data' overwrite: true dry_run: true");
     assertThat(restored.getJobs(0).getJob().getSnapshots(0).getId()).isEqualTo("own");
@@ -274,7 +305,9 @@ class VolumeRequestsTest {
     disks.remove("z");
     world.nodeState("z", NodeState.NODE_STATE_DOWN).work();
     var lost = restore("all_lost: true");
-    assertThat(lost.getJobsList()).flatMap(it -> it.getJob().getVolumesList()).containsExactly("shop_data");
+    assertThat(lost.getJobsList())
+        .flatMap(it -> it.getJob().getVolumesList())
+        .containsExactly("shop_data");
     assertThat(lost.toString()).doesNotContain("bank");
   }
 
@@ -285,15 +318,23 @@ class VolumeRequestsTest {
     var foreign = backUp("bank_data").getJobs(0).getJob().getId();
     caller = ANN;
     var own = backUp("shop_data").getJobs(0).getJob();
-    var failed = VolumeJobs.failed(VolumeWorld.job(world, own.getId()), "no /mnt/nas for hunter2", world.now());
+    var failed =
+        VolumeJobs.failed(
+            VolumeWorld.job(world, own.getId()), "no /mnt/nas for hunter2", world.now());
     world.change(ChangeSets.update(Kinds.VOLUME_JOB, failed));
 
-    assertThat(jobs("").getJobsList()).map(it -> it.getJob().getMessage()).containsExactly("no <hidden> for <hidden>");
+    assertThat(jobs("").getJobsList())
+        .map(it -> it.getJob().getMessage())
+        .containsExactly("no <hidden> for <hidden>");
     assertThatThrownBy(() -> jobs(foreign)).hasMessageContaining("not found");
-    assertThatThrownBy(() -> this.<VolumeJobList>call(it -> volumes.cancelJob(VolumeJobQuery.newBuilder().setId(foreign).build(), it)))
+    assertThatThrownBy(() ->
+            this.<VolumeJobList>call(
+                it -> volumes.cancelJob(VolumeJobQuery.newBuilder().setId(foreign).build(), it)))
         .hasMessageContaining("not found");
     failing.addAll(List.of("a", "z"));
-    assertThatThrownBy(this::listed).hasMessageContaining("can't be opened").hasMessageNotContaining("/mnt/nas");
+    assertThatThrownBy(this::listed)
+        .hasMessageContaining("can't be opened")
+        .hasMessageNotContaining("/mnt/nas");
   }
 
   @Test
@@ -302,13 +343,16 @@ class VolumeRequestsTest {
     run("bank", "bank_reader", "shop_data");
 
     assertThatThrownBy(() -> backUp("shop_data")).hasMessageContaining("outside your stacks");
-    assertThatThrownBy(() -> restore("name: 'shop_data' overwrite: true")).hasMessageContaining("outside your stacks");
-    assertThatThrownBy(() -> rename("shop_data", "shop_new")).hasMessageContaining("outside your stacks");
+    assertThatThrownBy(() -> restore("name: 'shop_data' overwrite: true"))
+        .hasMessageContaining("outside your stacks");
+    assertThatThrownBy(() -> rename("shop_data", "shop_new"))
+        .hasMessageContaining("outside your stacks");
   }
 
   @Test
   void aServiceWaitsForTheNewNameOfItsVolumeAndThenFindsItsData() {
-    assertThatThrownBy(() -> rename("shop_data", "shop_pg")).hasMessageContaining("skein service stop shop_db");
+    assertThatThrownBy(() -> rename("shop_data", "shop_pg"))
+        .hasMessageContaining("skein service stop shop_db");
     stop("shop_db");
 
     assertThat(rename("shop_data", "shop_pg").getWaitingServicesList()).containsExactly("shop_db");
@@ -328,7 +372,8 @@ class VolumeRequestsTest {
     // A rollback brings the old name back.
     mount("shop_data");
     world.passWorking(Duration.ofMinutes(1));
-    assertThat(world.running("shop_db")).noneMatch(it -> it.getSpecVersion() == world.service("shop_db").getSpecVersion());
+    assertThat(world.running("shop_db"))
+        .noneMatch(it -> it.getSpecVersion() == world.service("shop_db").getSpecVersion());
     stop("shop_db");
     var _ = rename("shop_pg", "shop_data");
     world.scale("shop_db", 1).work();
@@ -336,10 +381,15 @@ class VolumeRequestsTest {
   }
 
   private void mount(String volume) {
-    world.update("shop_db", spec -> {
-      spec.getTaskTemplateBuilder().getContainerSpecBuilder().getMountsBuilder(0).setSource(volume);
-      return spec;
-    });
+    world.update(
+        "shop_db",
+        spec -> {
+          spec.getTaskTemplateBuilder()
+              .getContainerSpecBuilder()
+              .getMountsBuilder(0)
+              .setSource(volume);
+          return spec;
+        });
   }
 
   @Test
@@ -347,7 +397,8 @@ class VolumeRequestsTest {
     stop("shop_db");
     disk("a", "shop_data");
     failing.add("z");
-    assertThatThrownBy(() -> rename("shop_data", "shop_pg")).hasMessageContaining("repeat the command");
+    assertThatThrownBy(() -> rename("shop_data", "shop_pg"))
+        .hasMessageContaining("repeat the command");
     mount("shop_pg");
     world.scale("shop_db", 1).work();
     assertThat(world.running("shop_db")).isEmpty();
@@ -361,16 +412,22 @@ class VolumeRequestsTest {
   void aRefusedRenameChangesNothing() {
     stop("shop_db");
     disk("a", "shop_taken");
-    assertThatThrownBy(() -> rename("shop_data", "shop_taken")).hasMessageContaining("node a already has");
-    assertThatThrownBy(() -> rename("shop_data", "bank_new")).hasMessageContaining("none of your stacks");
-    assertThatThrownBy(() -> rename("bank_data", "shop_new")).hasMessageContaining("none of your stacks");
+    assertThatThrownBy(() -> rename("shop_data", "shop_taken"))
+        .hasMessageContaining("node a already has");
+    assertThatThrownBy(() -> rename("shop_data", "bank_new"))
+        .hasMessageContaining("none of your stacks");
+    assertThatThrownBy(() -> rename("bank_data", "shop_new"))
+        .hasMessageContaining("none of your stacks");
     assertThatThrownBy(() -> rename("shop_none", "shop_new")).hasMessageContaining("not found");
-    assertThatThrownBy(() -> rename("shop_data", "../x")).hasMessageContaining("invalid volume name");
+    assertThatThrownBy(() -> rename("shop_data", "../x"))
+        .hasMessageContaining("invalid volume name");
     disk("a", "shop_data");
     world.node("a", it -> it.setDescription(it.getDescription().toBuilder().setFeatureLevel(13)));
-    assertThatThrownBy(() -> rename("shop_data", "shop_new")).hasMessageContaining("upgrade it first");
+    assertThatThrownBy(() -> rename("shop_data", "shop_new"))
+        .hasMessageContaining("upgrade it first");
     disks.remove("a");
-    assertThatThrownBy(() -> rename("shop_data", "shop_new")).hasMessageContaining("does not respond");
+    assertThatThrownBy(() -> rename("shop_data", "shop_new"))
+        .hasMessageContaining("does not respond");
 
     assertThat(disks.get("z")).contains("shop_data");
     assertThat(VolumeRenames.all(world.state())).isEmpty();

@@ -1,6 +1,5 @@
 package dev.skein.worker.volume.restic;
 
-import dev.skein.common.time.Times;
 import static dev.skein.proto.v1.BackupConsistency.BACKUP_CONSISTENCY_COMMAND;
 import static dev.skein.proto.v1.BackupConsistency.BACKUP_CONSISTENCY_FREEZE;
 import static dev.skein.proto.v1.BackupConsistency.BACKUP_CONSISTENCY_STOP;
@@ -10,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
 import dev.skein.common.crypto.Sha256;
+import dev.skein.common.time.Times;
 import dev.skein.common.time.Wait;
 import dev.skein.host.file.SelinuxLabel;
 import dev.skein.host.libc.Libc;
@@ -373,7 +373,9 @@ class ResticBackupsTest {
     assertThat(lab.run(directory, "restic cat snapshot " + made.getFirst().getId()))
         .contains(made.get(3).getId());
     var ofNewOwner = moved.clone();
-    ofNewOwner.getJobBuilder().setRetentionSince(Times.timestamp(Times.instant(made.get(4).getTime()).plusMillis(1)));
+    ofNewOwner
+        .getJobBuilder()
+        .setRetentionSince(Times.timestamp(Times.instant(made.get(4).getTime()).plusMillis(1)));
     assertThat(lab.backups.tidy(ofNewOwner.build(), _ -> {}).getWarning()).isEmpty();
     assertThat(lab.list("kept", "unknown")).isEqualTo(made);
     assertThat(lab.backups.tidy(moved.build(), _ -> {}).getWarning()).isEmpty();

@@ -1,14 +1,14 @@
 package dev.skein.worker.volume.store;
 
-import dev.skein.model.volume.Mounts;
-import dev.skein.proto.v1.NodeVolumeNames;
-import dev.skein.proto.v1.RenameQuestion;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.skein.host.process.Programs;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.CreateVolumeRequest;
+import dev.skein.proto.v1.NodeVolumeNames;
+import dev.skein.proto.v1.RenameQuestion;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -66,19 +66,25 @@ class VolumeStoreTest {
     var label = "com.docker.stack.namespace";
     var request = CreateVolumeRequest.newBuilder().setName("shop_db").putLabels(label, "shop");
     var volume = store.acquire(request.build(), "t", "/db");
-    var inode = Files.getAttribute(Files.writeString(Path.of(volume.getMountpoint(), "rows"), "kept"), "unix:ino");
+    var inode =
+        Files.getAttribute(
+            Files.writeString(Path.of(volume.getMountpoint(), "rows"), "kept"), "unix:ino");
     store.create(request.setName("taken").build());
     var rename = RenameQuestion.newBuilder().setFrom("shop_db").setStack("store");
 
-    assertThatThrownBy(() -> store.rename(rename.setTo("taken").build(), _ -> false)).hasMessageContaining("exists already");
-    assertThatThrownBy(() -> store.rename(rename.setTo("../out").build(), _ -> false)).hasMessageContaining("invalid volume name");
-    assertThatThrownBy(() -> store.rename(rename.setTo("store_db").build(), "t"::equals)).hasMessageContaining("in use");
+    assertThatThrownBy(() -> store.rename(rename.setTo("taken").build(), _ -> false))
+        .hasMessageContaining("exists already");
+    assertThatThrownBy(() -> store.rename(rename.setTo("../out").build(), _ -> false))
+        .hasMessageContaining("invalid volume name");
+    assertThatThrownBy(() -> store.rename(rename.setTo("store_db").build(), "t"::equals))
+        .hasMessageContaining("in use");
     store.rename(rename.build(), _ -> false);
     store.release(_ -> true);
 
     assertThat(store.names()).containsExactly("store_db", "taken");
     var renamed = store.get("store_db");
-    assertThat(Files.getAttribute(Path.of(renamed.getMountpoint(), "rows"), "unix:ino")).isEqualTo(inode);
+    assertThat(Files.getAttribute(Path.of(renamed.getMountpoint(), "rows"), "unix:ino"))
+        .isEqualTo(inode);
     assertThat(renamed.getLabelsMap()).containsEntry(label, "store");
     assertThat(store.users("store_db")).isEmpty();
   }
@@ -88,7 +94,10 @@ class VolumeStoreTest {
     var store = new VolumeStore(directory.resolve("volumes"), InstantSource.fixed(Instant.EPOCH));
     var disk = directory.resolve("disk");
     Files.createDirectories(disk.resolve(VolumeRoots.MARK));
-    var request = CreateVolumeRequest.newBuilder().setName("old").putLabels(Mounts.DISK_LABEL, disk.toString());
+    var request =
+        CreateVolumeRequest.newBuilder()
+            .setName("old")
+            .putLabels(Mounts.DISK_LABEL, disk.toString());
     Files.writeString(Path.of(store.create(request.build()).getMountpoint(), "rows"), "kept");
     // The daemon died after the first step.
     store.roots().link("new", store.roots().of("old"));
@@ -96,8 +105,11 @@ class VolumeStoreTest {
 
     store.rename(RenameQuestion.newBuilder().setFrom("old").setTo("new").build(), _ -> false);
 
-    assertThat(VolumeInventory.of(store)).isEqualTo(NodeVolumeNames.newBuilder().addWithData("new").build());
-    assertThat(Path.of(store.get("new").getMountpoint(), "rows")).hasContent("kept").startsWith(disk);
+    assertThat(VolumeInventory.of(store))
+        .isEqualTo(NodeVolumeNames.newBuilder().addWithData("new").build());
+    assertThat(Path.of(store.get("new").getMountpoint(), "rows"))
+        .hasContent("kept")
+        .startsWith(disk);
     assertThat(store.root().resolve("old")).doesNotExist();
   }
 }

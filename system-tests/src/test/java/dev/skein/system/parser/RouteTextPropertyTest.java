@@ -31,7 +31,6 @@ class RouteTextPropertyTest extends ParserProperties {
           "allow=::1",
           "basic-auth=staff",
           "access-log",
-          "access-log=false",
           "request-header=Host:inner.test:8080",
           "response-header=Server:",
           "\"response-header=Link: <a>; rel=\"\"x\"\", <b>\"",

@@ -3,9 +3,7 @@ package dev.skein.cli.compose.convert;
 import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.compose.model.ComposeProject;
 import dev.skein.cli.compose.model.ComposeValue;
-import dev.skein.manager.volume.admission.VolumeBackupRules;
-import dev.skein.manager.volume.state.OutsideMount;
-import dev.skein.model.volume.DataMount;
+import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeBackupConfig;
@@ -63,11 +61,10 @@ final class BackupKeys {
       return;
     }
     var merged = spec.clone().setVolumeBackup(merge(defaults, own, service.at(PATH), spec.build()));
-    var obstacle = VolumeBackupRules.obstacle(merged.build());
+    var obstacle = OfflineSpecCheck.backupObstacle(merged.build());
     if (obstacle.isEmpty()) {
       spec.setVolumeBackup(merged.getVolumeBackup());
-    } else if (DataMount.written(spec.getTaskTemplate()).stream()
-        .anyMatch(mount -> !OutsideMount.isExcluded(merged.build(), mount.spec().getTarget()))) {
+    } else if (OfflineSpecCheck.needsBackups(merged.build())) {
       service.error(
           "the stack's backups can't cover its data, because %s: write \"x-skein: {backup: false}\" under the service"
               .formatted(obstacle));
@@ -95,12 +92,7 @@ final class BackupKeys {
       merged.clearPauseLimit();
     }
     // The stack's lists apply to the services that have such a mount, and don't list it themselves.
-    var open =
-        OutsideMount.of(spec).stream()
-            .map(OutsideMount::target)
-            .filter(it -> !OutsideMount.isIncluded(spec, it) && !OutsideMount.isExcluded(spec, it))
-            .toList();
-    Predicate<String> applies = target -> open.contains(OutsideMount.normalized(target));
+    Predicate<String> applies = target -> OfflineSpecCheck.isUndeclaredMount(spec, target);
     return merged
         .addAllInclude(defaults.getIncludeList().stream().filter(applies).toList())
         .addAllExclude(defaults.getExcludeList().stream().filter(applies).toList())

@@ -3,7 +3,10 @@ package dev.skein.manager.service.admission;
 import dev.skein.manager.route.admission.RouteLabels;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.vm.admission.VmRules;
+import dev.skein.manager.volume.admission.VolumeBackupRules;
+import dev.skein.manager.volume.state.OutsideMount;
 import dev.skein.model.service.ServiceCounts;
+import dev.skein.model.volume.DataMount;
 import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VmSpec;
@@ -52,5 +55,25 @@ public final class OfflineSpecCheck {
   /// Returns a service's spec as it is stored, except that its networks have no ids yet.
   public static ServiceSpec tidied(ServiceSpec spec) {
     return ContainerRules.withoutEmptySettings(ServiceCounts.filled(spec));
+  }
+
+  /// Says why the service can't have backups, or returns "" if it can.
+  public static String backupObstacle(ServiceSpec spec) {
+    return VolumeBackupRules.obstacle(spec);
+  }
+
+  /// Whether the target is that of a mount which backups must include or exclude, and the spec does
+  /// neither.
+  public static boolean isUndeclaredMount(ServiceSpec spec, String target) {
+    return !OutsideMount.isIncluded(spec, target)
+        && !OutsideMount.isExcluded(spec, target)
+        && OutsideMount.of(spec).stream()
+            .anyMatch(mount -> mount.target().equals(OutsideMount.normalized(target)));
+  }
+
+  /// Whether the service writes to a lasting mount that its backups don't exclude.
+  public static boolean needsBackups(ServiceSpec spec) {
+    return DataMount.written(spec.getTaskTemplate()).stream()
+        .anyMatch(mount -> !OutsideMount.isExcluded(spec, mount.spec().getTarget()));
   }
 }

@@ -71,6 +71,16 @@ class PastedProjectTest {
   }
 
   @Test
+  void aJobIsPinnedAndAStepReadsNoFileOfTheManager() {
+    var request = read("jobs: {seed: {image: $IMAGE, triggers: {manual: true}}}", "IMAGE=app");
+    assertThat(containers(request).getFirst().getImage()).endsWith(OLD);
+    assertThat(request.getContent().getServices(0).getSpec().hasSchedule()).isTrue();
+
+    var _ = read("services: {a: {image: a, pre_start: [{label_file: /etc/hostname}]}}", "");
+    assertThat(result.getErrorsList()).singleElement().asString().contains("a pasted file has no");
+  }
+
+  @Test
   void aRelativeFolderForDataBecomesAVolume() {
     var request = read("services: {db: {image: db, volumes: ['./data:/data']}}", "");
 

@@ -9,6 +9,7 @@ import dev.skein.worker.runtime.ContainerOptions;
 import dev.skein.worker.sandbox.Layers;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -219,6 +220,15 @@ class ContainerSettingRulesTest {
     assertThat(lab.runtime().stop("seeing", null, ContainerLab.LIMIT).get().code()).isEqualTo(7);
     ContainerLab.await(() -> !child.isAlive());
     lab.runtime().remove("seeing");
+  }
+
+  @Test
+  void aHealthCheckHasTheContainersUmask() throws Exception {
+    lab.run(ContainerLab.script("masked", lab.image, "umask: 077", "exec sleep 1000"));
+    var seen = lab.runtime().exec("masked", List.of("sh", "-c", "umask"), ContainerLab.LIMIT);
+    assertThat(seen.output()).isEqualTo("0077");
+    lab.runtime().stop("masked", null, Duration.ZERO).get();
+    lab.runtime().remove("masked");
   }
 
   @Test

@@ -178,6 +178,15 @@ class DeployerTest extends StackWorld {
 
   // ---- Specs
 
+  @Test
+  void aDeployerMaySetAUmaskAndEveryTriggerOfAJob() throws Throwable {
+    var job = of("shop_job", inContainer("umask: 23"));
+    job.getModeBuilder().getReplicatedJobBuilder();
+    job.getScheduleBuilder().setExpression("@daily").setSkipMissed(true).setScheduledOnly(true);
+    createByHand(job);
+    assertThat(world.service("shop_job").getSpec().getSchedule()).isEqualTo(job.getSchedule());
+  }
+
   @ParameterizedTest
   @CsvSource(
       delimiter = '|',

@@ -1,6 +1,5 @@
 package dev.skein.manager.stack.state;
 
-import dev.skein.manager.service.state.ServiceCommits;
 import dev.skein.model.stack.CommitText;
 import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.DeploymentState;

@@ -1,4 +1,4 @@
-package dev.skein.manager.service.state;
+package dev.skein.manager.stack.state;
 
 import dev.skein.proto.v1.GitCommit;
 import dev.skein.proto.v1.Service;

@@ -184,7 +184,8 @@ class DeployerTest extends StackWorld {
     job.getModeBuilder().getReplicatedJobBuilder();
     job.getScheduleBuilder().setExpression("@daily").setSkipMissed(true).setScheduledOnly(true);
     createByHand(job);
-    assertThat(world.service("shop_job").getSpec().getSchedule()).isEqualTo(job.getSchedule());
+    var stored = Objects.requireNonNull(world.state().serviceByName("shop_job"));
+    assertThat(stored.getSpec().getSchedule()).isEqualTo(job.getSchedule());
   }
 
   @ParameterizedTest

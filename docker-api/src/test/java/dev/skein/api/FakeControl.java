@@ -46,6 +46,7 @@ import io.grpc.stub.StreamObserver;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.function.Function;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -77,6 +78,7 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
   boolean endlessLogs;
   int serviceNameCollisions;
   List<LogsResponse> logs = List.of();
+  volatile Function<LogsRequest, List<LogsResponse>> routeLogs = _ -> List.of();
   LogsRequest lastLogs = LogsRequest.getDefaultInstance();
   EventsRequest lastEvents = EventsRequest.getDefaultInstance();
   private final List<StreamObserver<Event>> watchers = new ArrayList<>();
@@ -311,6 +313,13 @@ final class FakeControl extends ControlGrpc.ControlImplBase {
         answer.onCompleted();
       }
     }
+  }
+
+  @Override
+  public void routeLogs(LogsRequest request, StreamObserver<LogsResponse> answer) {
+    lastLogs = request;
+    routeLogs.apply(request).forEach(answer::onNext);
+    answer.onCompleted();
   }
 
   static LogsResponse line(String text) {

@@ -111,6 +111,26 @@ abstract class RouteStory {
 
   @Test
   @Order(3)
+  void aFailedRequestIsFoundByItsStatusAndItsIdAndNewOnesAreFollowed() throws Exception {
+    var id = curl("-o /dev/null -w %header{x-request-id}", "/broken");
+    var search = words("route logs good.localhost --since 1h --status 5xx --id ?", id);
+    Await.soon(
+        "the request is logged",
+        () -> assertThat(cli.ok(search)).hasLineCount(1).contains(" 502 ", "/broken", " shop.1."));
+    assertThat(cli.fails(words("route logs god.localhost"))).contains("similar: good.localhost");
+
+    var followed = cli.follow(words("route logs --follow --tail 1 http://good.localhost/client"));
+    Await.soon(
+        "a new request is followed",
+        () -> {
+          var seen = followed.get();
+          assertThat(status("/client")).isEqualTo("200");
+          assertThat(seen.lines()).hasSizeGreaterThan(1).allMatch(it -> it.contains(" /client "));
+        });
+  }
+
+  @Test
+  @Order(4)
   @ReleaseOnly(cheaper = "RouteErrorsTest")
   void manyErrorsAreAProblemUntilTheRouteAnswersAgain() throws Exception {
     Await.soon(

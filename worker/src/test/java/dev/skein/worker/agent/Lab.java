@@ -179,6 +179,9 @@ public final class Lab implements AutoCloseable {
     return requireNonNull(managers.get(id), "no manager " + id);
   }
 
+  /// Configures the agents that start from now on.
+  Consumer<AgentHooks> beforeStart = _ -> {};
+
   /// One worker of the lab.
   final class Worker implements AutoCloseable {
     final String id;
@@ -236,6 +239,7 @@ public final class Lab implements AutoCloseable {
                   refusals.add(status);
                 }
               });
+      beforeStart.accept(agent.hooks());
       agent.start();
     }
 

@@ -28,7 +28,12 @@ class RouteLogStreamTest {
   private static LogsResponse requests(String... ids) {
     var response = LogsResponse.newBuilder();
     for (var id : ids) {
-      response.addLinesBuilder().setTaskId("n1/s/a").setEndOffset(1).getRequestBuilder().setRequestId(id);
+      response
+          .addLinesBuilder()
+          .setTaskId("n1/s/a")
+          .setEndOffset(1)
+          .getRequestBuilder()
+          .setRequestId(id);
     }
     return response.build();
   }

@@ -65,7 +65,8 @@ public final class RequestSearchBench {
       write(logs.get(node), start, count, node, logs.size());
     }
     var skein =
-        "'%s' -H '%s' route logs %s ".formatted(LocalCluster.launcher(), cluster.leader().host(), HOST);
+        "'%s' -H '%s' route logs %s "
+            .formatted(LocalCluster.launcher(), cluster.leader().host(), HOST);
     var files =
         logs.stream().map(log -> "'" + log.directory() + "'/*/*").collect(Collectors.joining(" "));
     var medians = new LinkedHashMap<String, Double>();

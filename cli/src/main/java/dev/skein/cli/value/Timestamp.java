@@ -23,7 +23,7 @@ public final class Timestamp {
       return text;
     }
     try {
-      return unix(now.minusNanos(GoDuration.parse(text)));
+      return unix(now.minusNanos(GoDuration.parseWithDays(text)));
     } catch (IllegalArgumentException notDuration) {
       Instant instant = instant(text, zone);
       if (instant == null) {

@@ -76,7 +76,9 @@ class RouteLogsCommandTest {
   @Test
   void wrongOptionsAreUsageErrors() {
     for (var options : List.of("--status 5", "--slower 1", "--tail x", "-f --until 1h", "-i")) {
-      assertThat(skein.run(words("route logs shop.test " + options)).code()).as(options).isEqualTo(2);
+      assertThat(skein.run(words("route logs shop.test " + options)).code())
+          .as(options)
+          .isEqualTo(2);
     }
     assertThat(skein.requestLines()).isEmpty();
   }

@@ -32,6 +32,7 @@ public final class RequestLine {
     DURATION("duration_ms"),
     ROUTE("route"),
     SERVICE("service"),
+    STACK("stack"),
     TASK("task"),
     CAUSE("cause"),
     DETAIL("detail"),

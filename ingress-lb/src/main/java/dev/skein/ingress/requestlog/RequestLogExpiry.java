@@ -46,6 +46,10 @@ public final class RequestLogExpiry {
         Files.deleteIfExists(segment.path());
       }
     }
+    var evicted = files.evictedUntil(serviceId);
+    if (evicted != null && isExpired(evicted, now)) {
+      Files.deleteIfExists(files.evictionMarker(serviceId));
+    }
     try {
       if (changed.plus(PERIOD).isBefore(now)) {
         Files.delete(directory);

@@ -10,6 +10,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -17,6 +18,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /// The layout of a node's request log: `SERVICE_ID/FIRST-WRITER.jsonl`, with the lines of
 /// [RequestLogFormat].
@@ -37,6 +39,9 @@ public record RequestLogFiles(Path directory) {
 
   /// Begins the names of the writers for routes that set `access-log`, and no others.
   static final String EXPORTED = "x";
+
+  /// An empty file among a service's segments, whose modification time is [#evictedUntil].
+  private static final String EVICTED = "evicted";
 
   private static final Pattern SERVICE_ID = Pattern.compile("[\\w()-]{1,128}");
   private static final Pattern SEGMENT = Pattern.compile("([0-9]{16})-([0-9a-z]{1,32})\\.jsonl");
@@ -112,6 +117,37 @@ public record RequestLogFiles(Path directory) {
     }
     var name = "%016d-%s.jsonl".formatted(RequestLogFormat.micros(first), writer);
     return directory.resolve(serviceId).resolve(name);
+  }
+
+  /// Deletes a segment to make room, and records that for [#evictedUntil].
+  public void evict(Path segment) throws IOException {
+    FileTime written;
+    try {
+      written = Files.getLastModifiedTime(segment, NOFOLLOW_LINKS);
+      Files.delete(segment);
+    } catch (NoSuchFileException e) {
+      return;
+    }
+    var marker = segment.resolveSibling(EVICTED);
+    if (!Files.exists(marker, NOFOLLOW_LINKS)) {
+      Files.write(marker, new byte[0]);
+    } else if (Files.getLastModifiedTime(marker).compareTo(written) > 0) {
+      return;
+    }
+    Files.setLastModifiedTime(marker, written);
+  }
+
+  /// Returns the time of a service's newest line that was deleted to make room, or null.
+  public @Nullable Instant evictedUntil(String serviceId) throws IOException {
+    try {
+      return Files.getLastModifiedTime(evictionMarker(serviceId), NOFOLLOW_LINKS).toInstant();
+    } catch (NoSuchFileException e) {
+      return null;
+    }
+  }
+
+  Path evictionMarker(String serviceId) {
+    return directory.resolve(serviceId).resolve(EVICTED);
   }
 
   /// Returns -1 unless the path is a regular file.

@@ -14,12 +14,14 @@ import java.time.temporal.ChronoUnit;
 /// ```json
 /// {"time":"2027-01-10T03:00:01.250000Z","client":"203.0.113.9","scheme":"https","method":"GET",
 /// "host":"shop.example.com","path":"/cart","status":502,"bytes":16,"duration_ms":1204.031,
-/// "route":"shop.example.com","service":"shop_web","task":"2g23vdzjy0iv","cause":"closed",
-/// "detail":"...","user_agent":"curl/8.14.1","request_id":"...","commit":"3f2a9c1d"}
+/// "route":"shop.example.com","service":"shop_web","stack":"shop","task":"2g23vdzjy0iv",
+/// "cause":"closed","detail":"...","user_agent":"curl/8.14.1","request_id":"...",
+/// "commit":"3f2a9c1d"}
 /// ```
 ///
 /// `time` is when the request finished. `task` is null if no replica was involved, and `commit` if
-/// it is unknown. Only gateway errors have `cause` and `detail`.
+/// it is unknown. Only gateway errors have `cause` and `detail`. `stack` is null outside stacks,
+/// and decides which deployers may read the line.
 ///
 /// A gap says how many requests from `since` to `time` could not be logged:
 ///

@@ -1,5 +1,6 @@
 package dev.skein.ingress.requestlog;
 
+import dev.skein.model.log.RequestFilters;
 import java.time.Duration;
 
 /// The sizes of a node's request log, in bytes.
@@ -14,7 +15,7 @@ public record RequestLogLimits(
     long lowDiskBytes,
     int queueBytes,
     long accessLogBytes) {
-  static final Duration AGE_MAX = Duration.ofDays(7);
+  static final Duration AGE_MAX = RequestFilters.RETENTION;
 
   static final RequestLogLimits DEFAULT =
       new RequestLogLimits(4 << 20, 256 << 20, 1 << 30, 16 << 20, 16 << 20, 32 << 20);

@@ -1,7 +1,6 @@
 package dev.skein.ingress.requestlog;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.Comparator;
@@ -85,6 +84,6 @@ final class SpaceBudget {
     var oldest = usage.segments.pollFirstEntry();
     usage.bytes -= oldest.getValue();
     total -= oldest.getValue();
-    Files.deleteIfExists(oldest.getKey());
+    files.evict(oldest.getKey());
   }
 }

@@ -16,6 +16,7 @@ final class CompiledRoute<T> {
   final Route route;
   final T target;
   final String serviceName;
+  final @Nullable String stack;
   final String address;
   final LogDestination logDestination;
   final RouteTls tls;
@@ -34,6 +35,7 @@ final class CompiledRoute<T> {
     this.route = route;
     this.target = target;
     serviceName = service.getServiceName();
+    stack = service.getStack().isEmpty() ? null : service.getStack();
     address = Routes.address(route);
     logDestination = new LogDestination(service.getServiceId(), route.getAccessLog());
     tls = Routes.tls(route);

@@ -129,6 +129,7 @@ public final class RoutedRequest<T> {
     line.millis(Field.DURATION, nanos - beganNanos);
     line.text(Field.ROUTE, rule.address);
     line.text(Field.SERVICE, rule.serviceName);
+    line.text(Field.STACK, rule.stack);
     line.text(Field.TASK, outcome.taskId);
     if (outcome.cause != null) {
       line.text(Field.CAUSE, outcome.cause);

@@ -90,7 +90,7 @@ final class LoggedRequestTest {
 
     assertThat(String.join(" ", line().keySet()))
         .isEqualTo(
-            "time client scheme method host path status bytes duration_ms route service task"
+            "time client scheme method host path status bytes duration_ms route service stack task"
                 + " user_agent request_id commit");
     assertThat(line().toString())
         .contains("\"path\":\"/cart\"", "\"commit\":\"3f2a9c1d-dirty\"")

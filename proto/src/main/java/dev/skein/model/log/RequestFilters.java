@@ -8,6 +8,7 @@ import dev.skein.model.route.RouteCheck;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.LoggedRequest;
 import dev.skein.proto.v1.RequestFilter;
+import java.time.Duration;
 import java.util.List;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
@@ -17,6 +18,9 @@ import java.util.regex.Pattern;
 public final class RequestFilters {
   /// The largest tail, which nodes and the API hold in memory.
   public static final int TAIL_MAX = 10_000;
+
+  /// How long nodes keep requests, and so how far back a search can reach.
+  public static final Duration RETENTION = Duration.ofDays(7);
 
   private static final int ADDRESS_CHARS_MAX = 8_192;
   private static final int ID_CHARS_MAX = 256;

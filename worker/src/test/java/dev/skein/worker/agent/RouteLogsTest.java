@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.skein.manager.rpc.auth.CallerInterceptor;
 import dev.skein.model.access.Principals;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.log.RequestFilters;
 import dev.skein.proto.v1.ControlGrpc;
 import dev.skein.proto.v1.LogOptions;
@@ -51,6 +52,9 @@ final class RouteLogsTest {
 
   @BeforeEach
   void oneManagerLeads() throws Exception {
+    var cluster = lab.store.state().clusterOrEmpty().toBuilder();
+    cluster.setFeatureLevel(FeatureLevels.PROGRAM);
+    lab.change(ChangeSets.update(Kinds.CLUSTER, cluster.build()).toBuilder());
     lab.manager("m1");
     var broker = lab.lead("m1").logs;
     var name = "route-logs-" + System.identityHashCode(this);
@@ -81,7 +85,8 @@ final class RouteLogsTest {
   }
 
   private void service(String id, String stack, String path) {
-    var service = lab.service(id, List.of("true")).toBuilder();
+    lab.service(id, List.of("true"));
+    var service = lab.store.state().service(id).toBuilder();
     var spec = service.getSpecBuilder().putLabels("com.docker.stack.namespace", stack);
     spec.addRoutesBuilder().setHost("shop.test").setPath(path).setNoRequestLog(!path.isEmpty());
     lab.change(ChangeSets.update(Kinds.SERVICE, service.build()).toBuilder());

@@ -13,6 +13,7 @@ import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.session.feed.TableHistory;
 import dev.skein.manager.session.network.LostTasks;
 import dev.skein.manager.stack.state.Commits;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.access.ApiToken;
 import dev.skein.model.network.FirewallExceptions;
 import dev.skein.model.network.HostFirewalls;
@@ -277,6 +278,9 @@ final class MeshTable {
       formerTargets.put(revision.getVersion(), RoutePorts.formerTargets(service, revision));
     }
     mesh.setServiceName(service.getSpec().getName());
+    if (mesh.getRoutesCount() > 0) {
+      mesh.setStack(Stacks.owner(spec));
+    }
     var firewall = HostFirewalls.policy(state.cluster(), spec);
     if (firewall != null && mesh.getPortsCount() > 0) {
       mesh.setHostFirewall(firewall);

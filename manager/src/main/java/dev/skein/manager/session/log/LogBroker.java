@@ -113,6 +113,10 @@ public final class LogBroker implements DispatchListener {
     }
     var call = new LogCall(asked, new LogClient(out), target, clock);
     out.setOnCancelHandler(() -> current.loop.execute(() -> forget(current, call)));
+    var requests = target.requests();
+    if (requests != null && !call.resumes()) {
+      requests.notices(asked.getOptions(), clock.instant()).forEach(call.client::notice);
+    }
     current.loop.execute(() -> open(current, call, now));
   }
 
@@ -343,6 +347,10 @@ public final class LogBroker implements DispatchListener {
       }
     }
     for (var call : List.copyOf(calls)) {
+      var requests = call.target.requests();
+      if (requests != null) {
+        requests.update(state);
+      }
       for (var id : call.target.serviceIds()) {
         var tasks = call.follows() ? appeared.get(id) : null;
         if (tasks != null) {

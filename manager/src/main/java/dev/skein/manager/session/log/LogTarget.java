@@ -48,7 +48,7 @@ final class LogTarget {
     var target = new LogTarget(scope);
     if (asked.hasRequests()) {
       checkOptions(asked);
-      target.requests = RouteLogTarget.of(scope, asked);
+      target.requests = RouteLogTarget.of(scope, asked.getRequests());
     } else if (asked.hasSearch()) {
       check(asked);
       target.resolve(asked.getSearch());

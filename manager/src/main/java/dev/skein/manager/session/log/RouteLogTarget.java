@@ -2,16 +2,21 @@ package dev.skein.manager.session.log;
 
 import dev.skein.common.text.TypoSuggestion;
 import dev.skein.common.text.UserText;
+import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.route.state.ClusterRoutes;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.model.log.RequestFilters;
 import dev.skein.model.route.Routes;
 import dev.skein.proto.v1.LogLine;
-import dev.skein.proto.v1.LogsRequest;
+import dev.skein.proto.v1.LogOptions;
 import dev.skein.proto.v1.RequestFilter;
 import dev.skein.proto.v1.Route;
 import dev.skein.proto.v1.RouteTls;
+import dev.skein.state.ClusterState;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
 
@@ -22,39 +27,46 @@ final class RouteLogTarget {
   private static final int LOG_ID_CHARS_MAX = 256;
   private static final int ROUTES_NAMED = 5;
 
+  /// Lets `--since 7d` pass without a notice.
+  private static final Duration GRACE = Duration.ofMinutes(1);
+
   private final ReadScope scope;
   private final RequestFilter filter;
 
   /// All routes that the caller sees.
-  private final List<Route> routes;
+  private final List<Route> routes = new ArrayList<>();
 
-  private RouteLogTarget(ReadScope scope, RequestFilter filter) {
+  /// Those of them that get requests for the address.
+  private final List<Route> matching = new ArrayList<>();
+
+  /// Has the tasks and services that appear while a client follows.
+  private volatile ClusterState latest;
+
+  private RouteLogTarget(ReadScope scope, RequestFilter asked) {
     this.scope = scope;
-    this.filter = filter;
-    routes =
-        ClusterRoutes.all(scope.state()).stream()
-            .filter(each -> scope.sees(each.service()))
-            .map(ClusterRoutes.Entry::route)
-            .toList();
+    latest = scope.state();
+    var limited = asked.toBuilder().clearStacks().clearServiceIds();
+    if (!scope.seesAll()) {
+      limited.addAllStacks(scope.stacks());
+    }
+    var serviceIds = new TreeSet<String>();
+    for (var each : ClusterRoutes.all(scope.state())) {
+      if (scope.sees(each.service())) {
+        routes.add(each.route());
+        if (RequestFilters.mayMatch(asked, Routes.address(each.route()))) {
+          matching.add(each.route());
+          serviceIds.add(each.service().getId());
+        }
+      }
+    }
+    filter = limited.addAllServiceIds(serviceIds).build();
   }
 
-  /// @throws Rejection if the caller has no stack, or if the proxies never see these requests
-  static RouteLogTarget of(ReadScope scope, LogsRequest asked) throws Rejection {
-    var filter = asked.getRequests().toBuilder().clearStacks();
-    if (!scope.seesAll()) {
-      filter.addAllStacks(scope.stacks());
-    }
-    var target = new RouteLogTarget(scope, filter.build());
+  /// @throws Rejection if the caller has no stack, because nodes would read that as all stacks
+  static RouteLogTarget of(ReadScope scope, RequestFilter asked) throws Rejection {
+    var target = new RouteLogTarget(scope, asked);
     if (!scope.seesAll() && scope.stacks().isEmpty()) {
       throw Rejection.notFound("%s", target.notFoundMessage());
-    }
-    var matching = target.matchingRoutes();
-    if (!asked.getResumed()
-        && !matching.isEmpty()
-        && matching.stream().allMatch(it -> it.getTls() == RouteTls.ROUTE_TLS_PASSTHROUGH)) {
-      throw Rejection.invalid(
-          "%s has tls=passthrough, so the proxy can't see its requests: use \"skein service logs\"",
-          filter.getHost());
     }
     return target;
   }
@@ -64,14 +76,34 @@ final class RouteLogTarget {
     return filter;
   }
 
-  boolean hasRoute() {
-    return !matchingRoutes().isEmpty();
+  void update(ClusterState state) {
+    latest = state;
   }
 
-  private List<Route> matchingRoutes() {
-    return routes.stream()
-        .filter(route -> RequestFilters.mayMatch(filter, Routes.address(route)))
-        .toList();
+  boolean hasRoute() {
+    return !matching.isEmpty();
+  }
+
+  /// Explains which of the requests no node can have.
+  List<String> notices(LogOptions options, Instant now) {
+    var notices = new ArrayList<String>();
+    var oldest = now.minus(RequestFilters.RETENTION);
+    if ((options.hasSince() && Times.instant(options.getSince()).isBefore(oldest.minus(GRACE)))
+        || (options.hasUntil() && Times.instant(options.getUntil()).isBefore(oldest))) {
+      notices.add(
+          "nodes keep requests for only %d days".formatted(RequestFilters.RETENTION.toDays()));
+    }
+    for (var route : matching) {
+      var isPassedThrough = route.getTls() == RouteTls.ROUTE_TLS_PASSTHROUGH;
+      if (isPassedThrough || route.getNoRequestLog()) {
+        notices.add(
+            "route %s logs no requests, because it has %s"
+                .formatted(
+                    Routes.address(route),
+                    isPassedThrough ? "tls=passthrough" : "access-log=false"));
+      }
+    }
+    return notices;
   }
 
   /// Names the routes of the same or a similar host, or else any routes.
@@ -97,8 +129,8 @@ final class RouteLogTarget {
 
   /// Whether the node should serve routes, so that a result without it is incomplete.
   boolean isServedBy(String nodeId) {
-    var node = scope.state().node(nodeId);
-    return node == null || ClusterRoutes.isChosen(scope.state(), node);
+    var node = latest.node(nodeId);
+    return node == null || ClusterRoutes.isChosen(latest, node);
   }
 
   /// Whether an ID names one of the node's request logs.
@@ -107,9 +139,9 @@ final class RouteLogTarget {
   }
 
   /// Whether the caller may read a request. It belongs to the stack that its service was in at that
-  /// time, and a service that is now in another stack takes its requests along.
+  /// time, and a service that still exists must be visible too.
   boolean admits(LogLine line) {
-    var service = scope.state().service(line.getServiceId());
+    var service = latest.service(line.getServiceId());
     return scope.seesStack(line.getRequest().getStack())
         && (service == null || scope.sees(service));
   }
@@ -117,7 +149,7 @@ final class RouteLogTarget {
   /// Adds the names that only the leader knows.
   LogLine withNames(LogLine line, String nodeName) {
     var request = line.getRequest().toBuilder().setTime(line.getTimestamp()).setNode(nodeName);
-    var task = scope.state().task(request.getTask());
+    var task = latest.task(request.getTask());
     if (task != null && task.getServiceId().equals(line.getServiceId()) && task.getSlot() != 0) {
       request.setReplica(request.getService() + "." + task.getSlot());
     } else {

@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 /// Collects why a search lacks requests, and reports each reason once. Owned by one thread.
 final class MissingRequests {
   private @Nullable Gap dropped;
+  private @Nullable Instant evictedUntil;
   private boolean isDeletedUnread;
 
   void dropped(Gap gap) {
@@ -20,6 +21,13 @@ final class MissingRequests {
                 gap.since().isBefore(known.since()) ? gap.since() : known.since(),
                 gap.until().isAfter(known.until()) ? gap.until() : known.until(),
                 known.dropped() + gap.dropped());
+  }
+
+  /// Notes that a log no longer reaches back as far as the search.
+  void evicted(Instant until) {
+    if (evictedUntil == null || until.isAfter(evictedUntil)) {
+      evictedUntil = until;
+    }
   }
 
   /// Notes that a segment was deleted while the search was behind.
@@ -37,14 +45,20 @@ final class MissingRequests {
                   seconds(dropped.since()),
                   seconds(dropped.until())));
     }
+    if (evictedUntil != null) {
+      output.notice(
+          "has deleted requests up to %s to stay within its size limit"
+              .formatted(seconds(evictedUntil)));
+    }
     if (isDeletedUnread) {
       output.notice("deleted a part of its log during the search, so requests may be missing");
     }
     dropped = null;
+    evictedUntil = null;
     isDeletedUnread = false;
   }
 
-  static Instant seconds(Instant time) {
+  private static Instant seconds(Instant time) {
     return time.truncatedTo(ChronoUnit.SECONDS);
   }
 }

@@ -5,6 +5,7 @@ import dev.skein.ingress.requestlog.RequestLogFiles.Segment;
 import dev.skein.proto.v1.LogLine;
 import dev.skein.proto.v1.LogPosition;
 import dev.skein.proto.v1.RequestFilter;
+import dev.skein.worker.agent.log.request.RequestMatcher.Gap;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.time.Instant;
@@ -14,6 +15,7 @@ import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
 import java.util.PriorityQueue;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Finds the matching requests in a period, forward or from the end. Owned by one thread.
@@ -125,7 +127,7 @@ final class RequestScanner {
     private void readBlock(Segment current) throws IOException {
       var lines = reader.read(current, offset, end);
       while (lines.next()) {
-        var time = candidateTime(lines, from);
+        var time = candidateTime(lines, from, missing::dropped);
         var request = time == null ? null : matcher.match(RequestMatcher.text(lines), time);
         if (request != null) {
           matches.add(log.line(current, lines.endOffset(), request));
@@ -136,11 +138,11 @@ final class RequestScanner {
     }
   }
 
-  /// Returns the time of a line that may match, or else null. Notes a gap.
-  private @Nullable Instant candidateTime(Lines line, Instant from) {
+  /// Returns the time of a line that may match, or else null. Passes on a gap in the period.
+  private @Nullable Instant candidateTime(Lines line, Instant from, Consumer<Gap> gaps) {
     var gap = RequestMatcher.gap(line);
     if (gap != null && !gap.until().isBefore(from) && !gap.since().isAfter(until)) {
-      missing.dropped(gap);
+      gaps.accept(gap);
     }
     var time = gap == null && matcher.mayMatch(line) ? line.time() : null;
     return time == null || time.isBefore(from) || time.isAfter(until) ? null : time;
@@ -199,10 +201,11 @@ final class RequestScanner {
       var isCut = from > start && lines.skipLine();
       end = isCut && lines.endOffset() < end ? lines.endOffset() : from;
       var candidates = new ArrayList<Candidate>();
+      var gaps = new ArrayList<Gap>();
       Instant first = null;
       while (lines.next()) {
         first = first == null ? lines.time() : first;
-        var time = candidateTime(lines, since);
+        var time = candidateTime(lines, since, gaps::add);
         if (time != null) {
           candidates.add(new Candidate(time, RequestMatcher.text(lines), lines.endOffset()));
         }
@@ -213,6 +216,7 @@ final class RequestScanner {
           tail.add(log.line(segment, each.endOffset, request));
         }
       }
+      gaps.stream().filter(gap -> tail.wants(gap.until())).forEach(missing::dropped);
       if (first != null && !tail.wants(first)) {
         return;
       }

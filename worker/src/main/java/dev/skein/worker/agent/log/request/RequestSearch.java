@@ -49,6 +49,7 @@ public final class RequestSearch {
   private final SegmentReader reader;
   private final RequestScanner scanner;
   private final Instant since;
+  private final List<String> currentServiceIds;
   private final MissingRequests missing = new MissingRequests();
   private final Map<String, LogPosition> positions = new HashMap<>();
 
@@ -71,6 +72,7 @@ public final class RequestSearch {
     since = Times.instant(options.getSince());
     var until = options.hasUntil() ? Times.instant(options.getUntil()) : Instant.MAX;
     var filter = subscription.getRequests();
+    currentServiceIds = filter.getServiceIdsList();
     var matcher = new RequestMatcher(filter, options.getPattern());
     scanner = new RequestScanner(reader, index, filter, matcher, missing, since, until);
   }
@@ -99,9 +101,15 @@ public final class RequestSearch {
     var logs = list();
     if (options.getTail() < 0) {
       sendForward(logs);
+      findEvictions(logs, since);
     } else {
       var count = (int) Math.min(options.getTail(), RequestFilters.TAIL_MAX + 1);
-      scanner.tail(logs, count).forEach(this::send);
+      var tail = scanner.tail(logs, count);
+      tail.forEach(this::send);
+      if (count > 0) {
+        var isFull = tail.size() == count;
+        findEvictions(logs, isFull ? Times.instant(tail.getFirst().getTimestamp()) : since);
+      }
     }
     missing.report(output);
     for (var log : options.hasUntil() ? List.<WriterLog>of() : logs) {
@@ -110,6 +118,29 @@ public final class RequestSearch {
         output.position(end(log));
       }
     }
+  }
+
+  /// Notes the route's services whose logs don't reach back to `from`.
+  private void findEvictions(List<WriterLog> logs, Instant from) throws IOException {
+    var byService = logs.stream().collect(Collectors.groupingBy(WriterLog::serviceId));
+    for (var serviceId : files.serviceIds()) {
+      var until = files.evictedUntil(serviceId);
+      if (until != null
+          && !until.isBefore(from)
+          && (currentServiceIds.contains(serviceId)
+              || hasRoute(byService.getOrDefault(serviceId, List.of())))) {
+        missing.evicted(until);
+      }
+    }
+  }
+
+  private boolean hasRoute(List<WriterLog> logs) throws IOException {
+    for (var log : logs) {
+      if (scanner.hasRoute(log.segments().getFirst())) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private void follow() throws IOException {

@@ -37,7 +37,8 @@ final class RequestFiltersTest {
   @Test
   void anAddressThatWasReadIsReadTheSameWayAgain() {
     var random = new Random(1);
-    var parts = List.of("https://", "a", "B.test", ".", "*.", "/", ":80", "?", "#", "@", "%2F", "é");
+    var parts =
+        List.of("https://", "a", "B.test", ".", "*.", "/", ":80", "?", "#", "@", "%2F", "é");
     var valid = 0;
     for (var round = 0; round < 5_000; round++) {
       var text = new StringBuilder();

@@ -151,7 +151,8 @@ final class RequestSearchTest {
       assertThat(search(filter, between(since, until).setTail(tail)).ids)
           .as("round %d", round)
           .isEqualTo(
-              expected.subList(tail < 0 ? 0 : Math.max(0, expected.size() - tail), expected.size()));
+              expected.subList(
+                  tail < 0 ? 0 : Math.max(0, expected.size() - tail), expected.size()));
     }
   }
 

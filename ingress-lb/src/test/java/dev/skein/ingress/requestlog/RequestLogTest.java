@@ -172,6 +172,8 @@ final class RequestLogTest {
     assertThat(bytes("busy")).isBetween(8_500L, 10_000L);
     assertThat(paths("busy")).endsWith("/499").doesNotContain("/0");
     assertThat(paths("quiet")).hasSize(3);
+    assertThat(files.evictedUntil("busy")).isNotNull();
+    assertThat(files.evictedUntil("quiet")).isNull();
   }
 
   @Test

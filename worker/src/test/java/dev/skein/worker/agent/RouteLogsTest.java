@@ -12,6 +12,7 @@ import dev.skein.proto.v1.LogOptions;
 import dev.skein.proto.v1.LoggedRequest;
 import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;
+import dev.skein.proto.v1.MeshService;
 import dev.skein.proto.v1.NodeRole;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Principal;
@@ -37,12 +38,14 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /// Requests from the nodes' files, by way of the leader, to whoever asks.
 @Timeout(180)
+@Tag("slow")
 final class RouteLogsTest {
   @TempDir Path directory;
   private final Lab lab = new Lab(Duration.ofSeconds(30));
@@ -160,7 +163,7 @@ final class RouteLogsTest {
     log("m1").append("s1", "a", 0, line(1, "a") + line(4, "d"));
     log("w1").append("s1", "a", 0, line(2, "b") + line(3, "c"));
     start("m1");
-    start("w1");
+    var worker = start("w1");
     lab.node("w2", NodeRole.NODE_ROLE_WORKER);
     lab.task("t1", "s1", "w2");
 
@@ -169,6 +172,8 @@ final class RouteLogsTest {
     assertThat(result.ids()).containsExactly("a", "b", "c", "d");
     assertThat(result.requests.get(1).getNode()).isEqualTo("w1");
     assertThat(result.requests.get(1).getReplica()).isEqualTo("shop_web.1");
+    lab.await("the proxies' table", () -> !worker.mesh.isEmpty());
+    assertThat(worker.mesh).extracting(MeshService::getStack).containsOnly("shop", "billing");
     assertThat(result.remarks)
         .containsExactlyInAnyOrder(
             "warning: node w2 is not connected: its requests are missing",

@@ -4,8 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Timestamp;
+import dev.skein.manager.access.read.ReadScope;
+import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.proto.v1.LogLine;
+import dev.skein.proto.v1.LogsRequest;
 import dev.skein.proto.v1.LogsResponse;
+import dev.skein.proto.v1.PublishLogsMessage;
+import dev.skein.state.ClusterState;
 import io.grpc.stub.ServerCallStreamObserver;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -100,6 +105,27 @@ final class LogMergeTest {
 
   private void add(LogMerge merge, LogMerge.Source source, String name, String... texts) {
     merge.add(source, lines(texts), () -> asked.add(name));
+  }
+
+  @Test
+  void aNodeOfThePreviousReleaseIsNamedOnceInsteadOfSeemingToHaveNoRequests() throws Exception {
+    var reader = new Taker();
+    var request = LogsRequest.newBuilder();
+    request.getRequestsBuilder().setHost("shop.test");
+    var target = LogTarget.of(ReadScope.all(ClusterState.empty()), request.build());
+    var call = new LogCall(request.build(), new LogClient(reader), target, () -> now);
+    var old = new NodeLogs("1", call, "n1", "old", now);
+    var current = new NodeLogs("2", call, "n2", "current", now);
+    var empty = PublishLogsMessage.newBuilder().setSearches(true);
+
+    assertThat(old.take(empty.build(), () -> {})).isNull();
+    assertThat(old.take(empty.build(), () -> {})).isNull();
+    assertThat(current.take(empty.setSearchesRequests(true).build(), () -> {})).isNull();
+
+    assertThat(reader.texts)
+        .containsExactly(
+            "node old runs release %s: its requests are missing"
+                .formatted(FeatureLevels.PREVIOUS_RELEASE));
   }
 
   @Test

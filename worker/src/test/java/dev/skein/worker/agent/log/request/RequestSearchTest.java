@@ -123,7 +123,7 @@ final class RequestSearchTest {
           var request = new Request(time, "r%05d".formatted(requests.size()));
           request.on(random.nextInt(4) == 0 ? "blog.test" : "shop.test", "", "shop");
           request.status = List.of(0, 200, 200, 404, 502).get(random.nextInt(5));
-          request.durationMicros = 999_000 + random.nextInt(2_000);
+          request.durationMicros = 999_000L + random.nextInt(2_000);
           request.agent = ",\"status\":502," + "x".repeat(random.nextInt(400));
           requests.add(request);
           text.append(request.line());

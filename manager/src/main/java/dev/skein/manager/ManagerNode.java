@@ -1,5 +1,6 @@
 package dev.skein.manager;
 
+import dev.skein.manager.stack.GeneratedSecretSweeper;
 import dev.skein.manager.access.plan.OwnerSweeper;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.access.signon.SignOnService;
@@ -280,6 +281,7 @@ public final class ManagerNode implements AutoCloseable {
             new BackupScheduler(store, config.nodeId(), backups, config.clock(), config.random()),
             new StackVolumeSweeper(store, questions),
             new OwnerSweeper(store, questions, config.clock()),
+            new GeneratedSecretSweeper(store, questions, config.clock()),
             new RepositoryKeyReconciler(store, repositoryKeys, config.nodeId(), config.clock()),
             new RepositoryChecker(store, questions, config.nodeId(), config.clock()),
             new Autoscaler(store, mutations, stats, config.steadyClock()),

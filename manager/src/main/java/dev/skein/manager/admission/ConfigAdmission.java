@@ -4,6 +4,7 @@ import static dev.skein.manager.rpc.Rejection.exhausted;
 import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
+import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.mutation.AdmissionResult;
 import dev.skein.manager.mutation.KindRules;
 import dev.skein.manager.mutation.Mutation;
@@ -234,7 +235,8 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
                 id.equals(config.getId())
                     ? ChangeSets.remove(kind, id, config.getVersion())
                     : ChangeSets.remove(kind, id));
-    return new AdmissionResult(config.getId(), changes.toList(), List.of());
+    return new AdmissionResult(config.getId(), changes.toList(), List.of())
+        .withLosses(ChangeReview.ofSecretRemoval(state, config));
   }
 
   private boolean sealsBackups(ClusterState state, ConfigSpec spec) {

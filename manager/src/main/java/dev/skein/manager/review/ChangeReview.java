@@ -1,5 +1,6 @@
 package dev.skein.manager.review;
 
+import dev.skein.proto.v1.Config;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.model.cluster.FeatureLevels;
@@ -29,6 +30,11 @@ public final class ChangeReview {
     var losses = new ArrayList<>(of(before, after));
     losses.addAll(requireConsent(before, BypassLosses.ofSettings(before, after)));
     return losses;
+  }
+
+  /// Reviews the removal of a secret. Nobody else has the value of a generated one.
+  public static List<Loss> ofSecretRemoval(ClusterState state, Config secret) {
+    return requireConsent(state, SecretLosses.ofRemoval(state, secret));
   }
 
   /// Compares the states around a user's rollback. Only a return to the host network that bypasses

@@ -1,5 +1,7 @@
 package dev.skein.manager.review;
 
+import dev.skein.manager.access.owner.StackData;
+import dev.skein.proto.v1.Config;
 import dev.skein.common.time.Times;
 import dev.skein.model.task.FileReference;
 import dev.skein.proto.v1.Loss;
@@ -11,7 +13,7 @@ import java.util.List;
 import java.util.TreeSet;
 
 /// Finds the secrets whose earlier values a change brings back, for their names or for the tasks of
-/// a service. Pure.
+/// a service, and the generated secrets that it takes from their data. Pure.
 final class SecretLosses {
   private SecretLosses() {}
 
@@ -40,6 +42,22 @@ final class SecretLosses {
                 name,
                 "secret %s gets back a value that was replaced",
                 name))
+        .toList();
+  }
+
+  static List<Loss> ofRemoval(ClusterState state, Config secret) {
+    if (!secret.getSpec().getGenerate()) {
+      return List.of();
+    }
+    var name = secret.getSpec().getName();
+    return StackData.needing(state, secret).stream()
+        .map(data ->
+            Losses.of(
+                LossType.LOSS_TYPE_SECRET,
+                name,
+                "generated secret %s is removed for good, although %s may need it",
+                name,
+                data))
         .toList();
   }
 

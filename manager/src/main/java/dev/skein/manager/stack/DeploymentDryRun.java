@@ -100,6 +100,8 @@ final class DeploymentDryRun {
         .forEach(this::outsider);
     if (revision.getPrune()) {
       answer.addAllWarnings(ResourceSteps.prune(scratch, name, definition));
+      answer.addAllWarnings(
+          ResourceSteps.generatedLeft(scratch.state(), name, definition.getSecretsList()));
     }
     answer.addAllChanges(removals(first, scratch.state(), name));
   }

@@ -157,6 +157,7 @@ final class ResourceSteps {
   }
 
   /// Removes the stack's networks, secrets and configs that the definition lacks and nothing uses.
+  /// Generated secrets stay, for [GeneratedSecretSweeper].
   ///
   /// @return for each one that stays although the definition lacks it, the reason
   static List<String> prune(TrialState trial, String stack, StackDefinition definition) {
@@ -173,6 +174,7 @@ final class ResourceSteps {
     for (var kind : FILES) {
       var files = Stacks.members(trial.state(), kind, stack);
       files(definition, kind).forEach(file -> files.remove(file.getSpec().getName()));
+      files.values().removeIf(file -> file.getSpec().getGenerate());
       for (var file : files.values()) {
         try {
           requireUnused(trial.state(), kind, file);
@@ -183,6 +185,18 @@ final class ResourceSteps {
       }
     }
     return reasons;
+  }
+
+  /// Tells the user of the stack's generated secrets that stay although they are not listed.
+  static List<String> generatedLeft(ClusterState state, String stack, List<Config> listed) {
+    var left = Stacks.members(state, Kinds.SECRET, stack);
+    listed.forEach(file -> left.remove(file.getSpec().getName()));
+    return left.values().stream()
+        .filter(file -> file.getSpec().getGenerate())
+        .map(file ->
+            "generated secret %s stays as long as the stack's data, including retained copies and backups"
+                .formatted(file.getSpec().getName()))
+        .toList();
   }
 
   /// A service that may yet roll back keeps the version alive without its name.

@@ -71,6 +71,9 @@ record RollbackDefinition(StackDefinition definition, Set<String> removals, List
       keepScale(state, service.getSpecBuilder(), laterSpecs, notes);
     }
     addSecrets(state, name, stored, definition);
+    if (!dropped.contains(LossType.LOSS_TYPE_ROTATION)) {
+      notes.addAll(GeneratedSecretRules.keepCurrentValues(state, name, target, definition));
+    }
     return new RollbackDefinition(
         definition.build().equals(stored) ? stored : renamed(definition, newId.get()),
         removals,

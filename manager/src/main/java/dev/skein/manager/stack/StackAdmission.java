@@ -2,6 +2,7 @@ package dev.skein.manager.stack;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
+import java.util.function.Supplier;
 import dev.skein.common.text.LetterCase;
 import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
@@ -147,6 +148,8 @@ public final class StackAdmission {
     dryRun.answer().addAllWarnings(new SharedVolumeAffinity(state).warnings(name, definition));
     var specs = definition.getServicesList().stream().map(StackService::getSpec).toList();
     dryRun.answer().addAllWarnings(TraefikHints.warnings(state, specs));
+    DeploymentReview.tell(
+        dryRun.answer(), GeneratedSecretRules.ofNewValues(state, draft.generated(), specs));
     if (!DeployerRights.limits(principal)) {
       dryRun.answer().addAllWarnings(OrphanedServices.ofRenamedProject(state, name, specs));
     }
@@ -271,8 +274,10 @@ public final class StackAdmission {
       throw Rejection.precondition(
           "stack %s has no earlier successful revision to roll back to", request.getName());
     }
-    var restored =
-        RollbackDefinition.of(state, stack, target, dropped, () -> ids.apply("definition"));
+    Supplier<String> newId = () -> ids.apply("definition");
+    var restored = request.getCheckpoint()
+        ? GeneratedSecretRules.withCheckpointValues(state, stack, target, dropped, newId)
+        : RollbackDefinition.of(state, stack, target, dropped, newId);
     var problems = new StackErrors();
     var changes = new ArrayList<Change>();
     if (restored.isNew(target)) {
@@ -335,6 +340,7 @@ public final class StackAdmission {
     if (trial.changes().isEmpty() && warnings.isEmpty()) {
       throw Rejection.notFound("stack %s not found", name);
     }
+    warnings.addAll(ResourceSteps.generatedLeft(trial.state(), name, List.of()));
     // The removal may need several change sets, so the paths are closed in the first.
     var held = RemovedRoutes.of(state, trial.state(), stack == null ? "" : stack.getId());
     var changes = new ArrayList<>(held.changes());

@@ -139,7 +139,13 @@ public final class StackPlanner implements Planner {
     }
     var needed = new HashSet<String>();
     var alive = new HashSet<String>();
-    Stacks.KINDS.forEach(kind -> alive.addAll(Stacks.counts(state, kind).keySet()));
+    Stacks.KINDS.stream()
+        .filter(kind -> !kind.equals(Kinds.SECRET))
+        .forEach(kind -> alive.addAll(Stacks.counts(state, kind).keySet()));
+    // Generated secrets outlive their stack.
+    state.objects(Kinds.SECRET).values().stream()
+        .filter(secret -> !secret.getSuperseded() && !secret.getSpec().getGenerate())
+        .forEach(secret -> alive.add(Stacks.owner(Kinds.SECRET, secret)));
     for (var stack : state.objects(Kinds.STACK).values()) {
       for (var revision : stack.getRevisionsList()) {
         needed.add(revision.getDefinitionId());

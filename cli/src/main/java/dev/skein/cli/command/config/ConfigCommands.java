@@ -1,5 +1,6 @@
 package dev.skein.cli.command.config;
 
+import dev.skein.cli.framework.Confirmation;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
@@ -223,6 +224,7 @@ public enum ConfigCommands {
     sheet.line("Updated at", Json.text(config, "UpdatedAt"));
     sheet.lineIf("Template driver", Json.text(config, "Spec.Templating.Name"));
     if (this == SECRETS) {
+      sheet.lineIf("Generated", Json.text(config, "Spec.Generate").equals("true") ? "yes" : "");
       return sheet.toString();
     }
     sheet.heading("Data");
@@ -234,6 +236,7 @@ public enum ConfigCommands {
 
   private Leaf rm() {
     return Leaf.of(worded("{NOUN} [{NOUN}...]"), worded("Remove {noun}s."))
+        .flags(this == SECRETS ? List.of(Confirmation.ACCEPT_LOSSES) : List.of())
         .naming(naming)
         .examples(worded("skein {noun} rm {name}"))
         .simpleChange()

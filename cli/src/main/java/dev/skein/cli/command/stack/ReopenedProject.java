@@ -146,7 +146,7 @@ final class ReopenedProject {
       inputs.retainAll(hidden.names());
       var stale = inputs.stream().filter(kept::contains).filter(outdated::contains).toList();
       var present = current.get(name);
-      if (stale.isEmpty() || secret.getData().equals(present)) {
+      if (secret.getGenerate() || stale.isEmpty() || secret.getData().equals(present)) {
         secrets.add(secret);
       } else if (present != null
           && kept.containsAll(inputs)

@@ -73,13 +73,26 @@ final class StackFiles {
   String use(String key) {
     var object = declared.get(key);
     var name = namespace.name(object);
-    if (!StackNamespace.isExternal(object) && read.add(key)) {
+    if (StackNamespace.isExternal(object)) {
+      if (isGenerated(object)) {
+        object.error("an external secret can't be generated: remove external or generate");
+      }
+    } else if (read.add(key)) {
       var spec = spec(object, name);
       if (!used.computeIfAbsent(name, _ -> spec).equals(spec)) {
         object.error("another one is named " + name + " too, and differs: rename one");
       }
     }
     return name;
+  }
+
+  /// `file` and `environment` may stand beside `generate`, but only Docker Compose reads them.
+  private boolean isGenerated(ComposeKey object) {
+    var generate = object.get(SkeinKeys.KEY).allowing("generate").get("generate");
+    if (generate.isSet() && !declared.name().equals("secrets")) {
+      generate.error("only secrets can be generated: move this to secrets");
+    }
+    return generate.isTrue();
   }
 
   private static String owner(ComposeKey id) {
@@ -92,11 +105,18 @@ final class StackFiles {
   private ConfigSpec spec(ComposeKey object, String name) {
     var spec = ConfigSpec.newBuilder().setName(name);
     spec.putAllLabels(namespace.labels(object.get("labels").pairs()));
+    if (isGenerated(object)) {
+      return spec.setGenerate(true).build();
+    }
     object
         .get("template_driver")
         .read(text -> Templating.newBuilder().setName(text))
         .ifPresent(spec::setTemplating);
-    for (var key : List.of("file", "environment", "content")) {
+    var sources = List.of("file", "environment", "content");
+    if (object.has(SkeinKeys.KEY) && sources.stream().noneMatch(object::has) && !object.get(SkeinKeys.KEY).hasErrors()) {
+      object.error("has no value: write file, environment or \"x-skein: {generate: true}\"");
+    }
+    for (var key : sources) {
       object.get(key).read(text -> data(key, text)).ifPresent(spec::setData);
     }
     object.spend(spec.getData().size());

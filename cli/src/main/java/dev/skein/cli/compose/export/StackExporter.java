@@ -93,6 +93,7 @@ public final class StackExporter {
   ///
   /// @param order the services' names and dependencies, as far as they are known
   public String yaml(List<StackService> order) throws IOException {
+    declared.fetchGeneratedSecrets();
     var file = file(order);
     declared.warnOfSecrets();
     return ProjectPrinter.yaml(file.json());

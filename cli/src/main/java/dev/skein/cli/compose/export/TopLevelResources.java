@@ -33,6 +33,7 @@ final class TopLevelResources {
   private final EngineClient client;
   private final List<String> warnings;
   private final Map<String, UnreadFields> fetched = new HashMap<>();
+  private final Map<String, YamlMapping> generatedSecrets = new HashMap<>();
   private final Section networks = new Section("networks");
   private final Section volumes = new Section("volumes");
   private final Section secrets = new Section("secrets");
@@ -190,7 +191,23 @@ final class TopLevelResources {
 
   /// The key of a secret; "" for none.
   String secret(String name) {
-    return name.isEmpty() ? "" : secrets.declare(name, external());
+    var generated = generatedSecrets.get(name);
+    return name.isEmpty() ? "" : secrets.declare(name, generated != null ? generated : external());
+  }
+
+  /// Reads which of the stack's secrets are generated. Call it before [#secret].
+  void fetchGeneratedSecrets() throws IOException {
+    var target = RequestTarget.of("/secrets").filter("label", STACK_LABEL + "=" + stack);
+    for (var each : client.list(target)) {
+      var spec = new UnreadFields(each.getAsJsonObject()).at("Spec");
+      if (spec.peek("Generate").equals("true")) {
+        generatedSecrets.put(
+            spec.text("Name"),
+            new YamlMapping()
+                .put("labels", labels(spec))
+                .put("x-skein", new YamlMapping().put("generate", true)));
+      }
+    }
   }
 
   List<Object> secrets(UnreadFields container) {
@@ -252,10 +269,11 @@ final class TopLevelResources {
   }
 
   void warnOfSecrets() {
-    if (!secrets.byKey.isEmpty()) {
+    var named = secrets.names().stream().filter(it -> !generatedSecrets.containsKey(it)).toList();
+    if (!named.isEmpty()) {
       warn(
           "secrets are named, not exported; another cluster needs: "
-              + String.join(", ", secrets.names()));
+              + String.join(", ", named));
     }
   }
 

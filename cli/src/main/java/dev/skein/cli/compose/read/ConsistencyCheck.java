@@ -222,7 +222,8 @@ final class ConsistencyCheck {
                   source -> child(resource, source) != null || context.failed(key + "." + source))
               .count();
       var elsewhere = text(resource, "external").equals("true") || has(resource, "driver");
-      if (count > 1 || (count == 0 && !elsewhere)) {
+      // The conversion checks the keys and values below x-skein.
+      if (count > 1 || (count == 0 && !elsewhere && !has(resource, "x-skein"))) {
         var choices = String.join(", ", sources);
         context.error(
             resource.place(), key, "write exactly one of " + choices + " and \"external: true\"");

@@ -100,6 +100,19 @@ class PastedSecretsTest {
   }
 
   @Test
+  void aGeneratedSecretNeedsNoValueEvenBesideAHiddenVariable() {
+    var file = FILE.replace("{environment: PW}", "{environment: PW, x-skein: {generate: true}}");
+    deploy(file, "TAG=1\nPW=marker\nURL=url\n");
+    store("shop_pw", "from the leader");
+
+    var secret = read(file, reopened()).getContent().getSecrets(0);
+
+    assertThat(result.getWarningsList()).isEmpty();
+    assertThat(secret.getGenerate()).isTrue();
+    assertThat(secret.getData()).isEmpty();
+  }
+
+  @Test
   void aNewValueReachesTheHiddenVariablesThatUseIt() {
     deploy(FILE, VARIABLES);
     assertThat(deploy(FILE, reopened().replace("PW=" + HIDDEN, "PW=x")))

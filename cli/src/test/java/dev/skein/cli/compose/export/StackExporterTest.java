@@ -214,6 +214,25 @@ class StackExporterTest {
   }
 
   @Test
+  void aGeneratedSecretStaysGenerated(@TempDir Path project) throws IOException {
+    var original =
+        convert(
+            project,
+            """
+            name: shop
+            services: {db: {image: postgres, secrets: [key]}}
+            secrets: {key: {x-skein: {generate: true}}}
+            """);
+    serve(original);
+    cli.on("GET /secrets?", "[{\"Spec\": {\"Name\": \"shop_key\", \"Generate\": true}}]");
+
+    var export = cli.run("stack", "export", "shop");
+
+    assertThat(export.err()).doesNotContain("another cluster needs");
+    assertThat(convert(project, export.out()).getSecretsList()).isEqualTo(original.getSecretsList());
+  }
+
+  @Test
   void defaultsAreLeftOutAndWhatNoFileCanSayIsNamed() {
     cli.on(
         "GET /services",

@@ -1,5 +1,6 @@
 package dev.skein.manager.plan.loop;
 
+import dev.skein.manager.stack.OutsideDataPlanner;
 import dev.skein.manager.access.plan.OwnerPlanner;
 import dev.skein.manager.capacity.rearrange.AutopilotSpreadPlanner;
 import dev.skein.manager.capacity.rearrange.RearrangePlanner;
@@ -149,6 +150,7 @@ public final class Planners {
         new VolumeBackupPlanner(ids),
         new ReapPlanner(),
         new SecretVersionReaper(),
+        new OutsideDataPlanner(),
         new ImagePlanner(),
         new RegistryCopyPlanner());
   }

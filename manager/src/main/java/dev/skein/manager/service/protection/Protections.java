@@ -34,6 +34,7 @@ public final class Protections {
           LossType.LOSS_TYPE_TLS,
           LossType.LOSS_TYPE_MAINTENANCE,
           LossType.LOSS_TYPE_PUBLIC_PORT,
+          LossType.LOSS_TYPE_ROTATION,
           LossType.LOSS_TYPE_BYPASS,
           LossType.LOSS_TYPE_BACKUP,
           LossType.LOSS_TYPE_STANDBY);

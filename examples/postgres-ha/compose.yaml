@@ -74,5 +74,5 @@ volumes:
   etcd:
 
 secrets:
-  postgres_password: {external: true}
-  replication_password: {external: true}
+  postgres_password: {x-skein: {generate: true}}
+  replication_password: {x-skein: {generate: true}}

@@ -82,6 +82,23 @@ final class SecretStoryTest {
       secrets: {token: {external: true}}
       """;
 
+  private static final String GENERATED =
+      """
+      name: shop
+      services:
+        db:
+          image: IMAGE
+          command: [sh, -c, 'test -e /data/pw || cp /run/secrets/db_password /data/pw; exec sleep 100000']
+          stop_signal: SIGKILL
+          network_mode: host
+          secrets: [db_password]
+          volumes: ["data:/data"]
+          healthcheck: {test: 'test "$$(cat /data/pw)" = "$$(cat /run/secrets/db_password)"', interval: 1s}
+          deploy: {update_config: {monitor: 100ms}}
+      volumes: {data: {}}
+      secrets: {db_password: {x-skein: {generate: true}}}
+      """;
+
   @TempDir private static Path inputs;
 
   private final TestNode node = CLUSTER.node("m1");
@@ -345,6 +362,31 @@ final class SecretStoryTest {
 
   @Test
   @Order(9)
+  void aGeneratedSecretStillFitsTheDataAfterItsStackWasRemoved() throws Exception {
+    var file = input("generated.yml", GENERATED.replace("IMAGE", CLUSTER.image()));
+    var output = new StringBuilder(cli.ok("stack", "deploy", "-c", file, "shop"));
+    var value = Files.readString(ofDb("db_password"));
+    assertThat(value).matches("[A-Za-z0-9]{32}");
+    output.append(cli.ok("secret", "inspect", "shop_db_password"));
+    output.append(cli.ok("stack", "config", "-c", file));
+    assertThat(cli.ok("stack", "export", "shop")).contains("generate: true").doesNotContain(value);
+
+    output.append(cli.ok("stack", "rm", "shop"));
+    assertThat(cli.fails("secret", "rm", "shop_db_password")).contains("--accept-losses secret");
+    assertThat(docker.fails("secret", "rm", "shop_db_password")).contains("causes losses");
+
+    // The health check compares the secret with the value in the volume.
+    output.append(cli.ok("stack", "deploy", "-c", file, "shop"));
+    assertThat(ofDb("db_password")).hasContent(value);
+    assertThat(output + node.logTail()).doesNotContain(value);
+
+    cli.ok("stack", "rm", "shop");
+    cli.ok("secret", "rm", "--accept-losses", "secret", "shop_db_password");
+    assertThat(cli.fails("stack", "deploy", "-c", file, "shop")).contains("already has data");
+  }
+
+  @Test
+  @Order(10)
   void aShutdownOfTheOnlyManagerStopsEveryTaskByItsSignalAndRepeatableOnesComeBack()
       throws Exception {
     var said = Files.createDirectory(inputs.resolve("said"));

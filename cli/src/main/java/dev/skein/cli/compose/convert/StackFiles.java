@@ -87,12 +87,8 @@ final class StackFiles {
   }
 
   /// `file` and `environment` may stand beside `generate`, but only Docker Compose reads them.
-  private boolean isGenerated(ComposeKey object) {
-    var generate = object.get(SkeinKeys.KEY).allowing("generate").get("generate");
-    if (generate.isSet() && !declared.name().equals("secrets")) {
-      generate.error("only secrets can be generated: move this to secrets");
-    }
-    return generate.isTrue();
+  private static boolean isGenerated(ComposeKey object) {
+    return object.get(SkeinKeys.KEY).allowing("generate").get("generate").isTrue();
   }
 
   private static String owner(ComposeKey id) {

@@ -299,7 +299,7 @@ final class ComposeYamlReader {
       name = "cgroup";
     }
     var isRecord = type.kind() == Kind.RECORD;
-    var isService = type.name().equals("service") || type.name().equals("job");
+    var takesExtension = Set.of("service", "job", "secret").contains(type.name());
     var isFile = type.name().equals("file");
     if (isFile && SkeinExtension.resembles(name) && node.getAnchor().isPresent()) {
       // It only holds an anchor, whose aliases have the value already.
@@ -313,8 +313,8 @@ final class ComposeYamlReader {
       return;
     }
     if (isRecord && SkeinExtension.resembles(name)) {
-      if (!isService && !isFile) {
-        context.error(place, key, "has no effect here: write x-skein directly under a service");
+      if (!takesExtension && !isFile) {
+        context.error(place, key, "has no effect here: write x-skein directly under a service or a secret");
         return;
       } else if (!name.equals("x-skein")) {
         context.error(place, key, "unknown key: did you mean \"x-skein\"?");

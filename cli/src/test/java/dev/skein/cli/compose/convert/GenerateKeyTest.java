@@ -12,16 +12,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 class GenerateKeyTest {
   @TempDir Path directory;
 
-  private Converted convert(String section, String definition) throws IOException {
+  private Converted convert(String definition) throws IOException {
     return Converted.of(
         directory,
-        "services: {a: {image: a, %1$s: [key]}}\n%1$s: {key: {%2$s}}".formatted(section, definition));
+        "services: {a: {image: a, secrets: [key]}}\nsecrets: {key: {%s}}".formatted(definition));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"", "file: ./missing, ", "environment: UNSET, ", "environment: TOKEN, "})
   void theClientReadsAndSendsNoValue(String source) throws IOException {
-    var converted = convert("secrets", source + "x-skein: {generate: true}");
+    var converted = convert(source + "x-skein: {generate: true}");
 
     assertThat(converted.errors()).isEmpty();
     var secret = converted.conversion().content().getSecrets(0);
@@ -35,14 +35,13 @@ class GenerateKeyTest {
       delimiter = '|',
       textBlock =
           """
-          secrets | x-skein: {generate: false} | has no value
-          secrets | x-skein: {generated: true} | unknown key: use generate
-          secrets | x-skein: {generate: maybe} | x-skein.generate
-          secrets | x-skein: generate | must be a mapping
-          secrets | external: true, x-skein: {generate: true} | remove external or generate
-          configs | x-skein: {generate: true} | only secrets can be generated
+          x-skein: {generate: false} | has no value
+          x-skein: {generated: true} | unknown key: use generate
+          x-skein: {generate: maybe} | x-skein.generate
+          x-skein: generate | must be a mapping
+          external: true, x-skein: {generate: true} | remove external or generate
           """)
-  void aMistakeIsOneError(String section, String definition, String error) throws IOException {
-    assertThat(convert(section, definition).errors()).singleElement().asString().contains(error);
+  void aMistakeIsOneError(String definition, String error) throws IOException {
+    assertThat(convert(definition).errors()).singleElement().asString().contains(error);
   }
 }

@@ -1,6 +1,5 @@
 package dev.skein.manager;
 
-import dev.skein.manager.stack.GeneratedSecretSweeper;
 import dev.skein.manager.access.plan.OwnerSweeper;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.access.signon.SignOnService;
@@ -71,6 +70,7 @@ import dev.skein.manager.session.log.LogBroker;
 import dev.skein.manager.singleton.lease.LeaseGrants;
 import dev.skein.manager.singleton.lease.SingletonLeaseService;
 import dev.skein.manager.singleton.state.LeaseHolders;
+import dev.skein.manager.stack.GeneratedSecretSweeper;
 import dev.skein.manager.stack.StackVolumeSweeper;
 import dev.skein.manager.upgrade.UpgradeService;
 import dev.skein.manager.volume.backup.RepositoryChecker;

@@ -1,9 +1,9 @@
 package dev.skein.manager.review;
 
-import dev.skein.proto.v1.Config;
 import dev.skein.manager.vm.admission.DiskWarnings;
 import dev.skein.manager.volume.admission.VolumeWarnings;
 import dev.skein.model.cluster.FeatureLevels;
+import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Feature;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;

@@ -1,9 +1,9 @@
 package dev.skein.manager.review;
 
-import dev.skein.manager.access.owner.StackData;
-import dev.skein.proto.v1.Config;
 import dev.skein.common.time.Times;
+import dev.skein.manager.access.owner.StackData;
 import dev.skein.model.task.FileReference;
+import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Service;

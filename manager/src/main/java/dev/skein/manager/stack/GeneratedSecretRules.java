@@ -1,23 +1,23 @@
 package dev.skein.manager.stack;
 
-import dev.skein.proto.v1.StackDefinition;
-import java.util.HashSet;
+import dev.skein.manager.access.owner.VolumeName;
 import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.task.FileReference;
 import dev.skein.model.volume.DataMount;
-import dev.skein.manager.access.owner.VolumeName;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackDefinition;
 import dev.skein.proto.v1.StackRevision;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;

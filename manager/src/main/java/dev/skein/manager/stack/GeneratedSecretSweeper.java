@@ -24,7 +24,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Removes the generated secrets of removed stacks whose data is gone. The state shows neither
-/// retained copies nor checkpoints of anonymous volumes, so every node must confirm that it has none.
+/// retained copies nor checkpoints of anonymous volumes, so every node must confirm that it has
+/// none.
 public final class GeneratedSecretSweeper extends LeaderThread {
   private static final Logger LOG = LoggerFactory.getLogger(GeneratedSecretSweeper.class);
   private static final Duration PERIOD = Duration.ofMinutes(5);
@@ -104,7 +105,9 @@ public final class GeneratedSecretSweeper extends LeaderThread {
     List<Change> changes;
     try {
       changes =
-          TrialState.ADMISSION.validate(state, new Mutation.RemoveObject(request.build())).changes();
+          TrialState.ADMISSION
+              .validate(state, new Mutation.RemoveObject(request.build()))
+              .changes();
     } catch (Rejection used) {
       return;
     }

@@ -2,7 +2,6 @@ package dev.skein.manager.stack;
 
 import static dev.skein.manager.rpc.Rejection.invalid;
 
-import java.util.function.Supplier;
 import dev.skein.common.text.LetterCase;
 import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
@@ -47,6 +46,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 
@@ -275,9 +275,10 @@ public final class StackAdmission {
           "stack %s has no earlier successful revision to roll back to", request.getName());
     }
     Supplier<String> newId = () -> ids.apply("definition");
-    var restored = request.getCheckpoint()
-        ? GeneratedSecretRules.withCheckpointValues(state, stack, target, dropped, newId)
-        : RollbackDefinition.of(state, stack, target, dropped, newId);
+    var restored =
+        request.getCheckpoint()
+            ? GeneratedSecretRules.withCheckpointValues(state, stack, target, dropped, newId)
+            : RollbackDefinition.of(state, stack, target, dropped, newId);
     var problems = new StackErrors();
     var changes = new ArrayList<Change>();
     if (restored.isNew(target)) {

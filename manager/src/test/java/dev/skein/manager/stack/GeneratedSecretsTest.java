@@ -191,7 +191,8 @@ class GeneratedSecretsTest extends OwnersWorld {
   void itStaysForDataWhoseEndSkeinCannotSee(String kind) throws Exception {
     var mount = container(DB).getMountsBuilder(0);
     switch (kind) {
-      case "bind" -> mount.clearVolumeOptions().setType(MountType.MOUNT_TYPE_BIND).setSource("/srv/db");
+      case "bind" ->
+          mount.clearVolumeOptions().setType(MountType.MOUNT_TYPE_BIND).setSource("/srv/db");
       case "external" -> mount.clearVolumeOptions();
       case "name" -> mount.setSource("database");
       default -> {}
@@ -253,7 +254,8 @@ class GeneratedSecretsTest extends OwnersWorld {
     deployed();
     assertThat(secretOf(DB)).isEqualTo("rotated");
 
-    assertThat(rollBack(1).getWarningsList()).anyMatch(it -> it.contains("keeps its current value"));
+    assertThat(rollBack(1).getWarningsList())
+        .anyMatch(it -> it.contains("keeps its current value"));
     finish();
     assertThat(secretOf(DB)).isEqualTo("rotated");
     assertThat(stored().getSpec().getGenerate()).isTrue();
@@ -316,7 +318,10 @@ class GeneratedSecretsTest extends OwnersWorld {
     var other = deployer("shop_x");
     var theirs = DeployStackRequest.newBuilder().setName("shop_x");
     var service = using("shop_x", "nginx");
-    service.getTaskTemplateBuilder().getContainerSpecBuilder().addSecrets(container(DB).getSecrets(0));
+    service
+        .getTaskTemplateBuilder()
+        .getContainerSpecBuilder()
+        .addSecrets(container(DB).getSecrets(0));
     theirs.getContentBuilder().addServicesBuilder().setSpec(service);
     denied(() -> new StackAdmission(ids, other, world.now()).deploy(world.state(), theirs.build()));
     theirs.getContentBuilder().addSecrets(file.getContent().getSecrets(0));
@@ -348,7 +353,10 @@ class GeneratedSecretsTest extends OwnersWorld {
 
     file.getContentBuilder().clearConfigs();
     var cluster = world.state().clusterOrEmpty().toBuilder();
-    var set = ChangeSets.of(world.now(), List.of(ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.OLDEST_PEER).build())));
+    var set =
+        ChangeSets.of(
+            world.now(),
+            List.of(ChangeSets.update(cluster.setFeatureLevel(FeatureLevels.OLDEST_PEER).build())));
     var older = world.state().apply(world.state().index() + 1, List.of(set)).state();
     assertThatThrownBy(() -> admission().deploy(older, file.build()))
         .hasMessageContaining("not all managers know");
@@ -375,7 +383,10 @@ class GeneratedSecretsTest extends OwnersWorld {
 
   private static Mutation remove(String secret) {
     return new Mutation.RemoveObject(
-        RemoveObjectRequest.newBuilder().setKindValue(Kinds.SECRET.number()).setRef(secret).build());
+        RemoveObjectRequest.newBuilder()
+            .setKindValue(Kinds.SECRET.number())
+            .setRef(secret)
+            .build());
   }
 
   private List<Loss> removal() throws Rejection {

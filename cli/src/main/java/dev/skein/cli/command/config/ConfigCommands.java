@@ -1,6 +1,5 @@
 package dev.skein.cli.command.config;
 
-import dev.skein.cli.framework.Confirmation;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import dev.skein.cli.client.EngineClient;
@@ -16,6 +15,7 @@ import dev.skein.cli.framework.Command.Group;
 import dev.skein.cli.framework.Command.Leaf;
 import dev.skein.cli.framework.Command.Naming;
 import dev.skein.cli.framework.CommandContext;
+import dev.skein.cli.framework.Confirmation;
 import dev.skein.cli.framework.ExitCode;
 import dev.skein.cli.framework.FailureException;
 import dev.skein.cli.framework.Flag;

@@ -109,7 +109,9 @@ final class StackFiles {
         .read(text -> Templating.newBuilder().setName(text))
         .ifPresent(spec::setTemplating);
     var sources = List.of("file", "environment", "content");
-    if (object.has(SkeinKeys.KEY) && sources.stream().noneMatch(object::has) && !object.get(SkeinKeys.KEY).hasErrors()) {
+    if (object.has(SkeinKeys.KEY)
+        && sources.stream().noneMatch(object::has)
+        && !object.get(SkeinKeys.KEY).hasErrors()) {
       object.error("has no value: write file, environment or \"x-skein: {generate: true}\"");
     }
     for (var key : sources) {

@@ -271,9 +271,7 @@ final class TopLevelResources {
   void warnOfSecrets() {
     var named = secrets.names().stream().filter(it -> !generatedSecrets.containsKey(it)).toList();
     if (!named.isEmpty()) {
-      warn(
-          "secrets are named, not exported; another cluster needs: "
-              + String.join(", ", named));
+      warn("secrets are named, not exported; another cluster needs: " + String.join(", ", named));
     }
   }
 

@@ -229,7 +229,8 @@ class StackExporterTest {
     var export = cli.run("stack", "export", "shop");
 
     assertThat(export.err()).doesNotContain("another cluster needs");
-    assertThat(convert(project, export.out()).getSecretsList()).isEqualTo(original.getSecretsList());
+    assertThat(convert(project, export.out()).getSecretsList())
+        .isEqualTo(original.getSecretsList());
   }
 
   @Test

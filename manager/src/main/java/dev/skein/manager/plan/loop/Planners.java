@@ -1,6 +1,5 @@
 package dev.skein.manager.plan.loop;
 
-import dev.skein.manager.stack.OutsideDataPlanner;
 import dev.skein.manager.access.plan.OwnerPlanner;
 import dev.skein.manager.capacity.rearrange.AutopilotSpreadPlanner;
 import dev.skein.manager.capacity.rearrange.RearrangePlanner;
@@ -33,6 +32,7 @@ import dev.skein.manager.singleton.lease.LeaseGrants;
 import dev.skein.manager.singleton.lease.LostWriterPlanner;
 import dev.skein.manager.singleton.lease.SingletonLeasePlanner;
 import dev.skein.manager.stack.CopiedServices;
+import dev.skein.manager.stack.OutsideDataPlanner;
 import dev.skein.manager.stack.RemovedRoutePlanner;
 import dev.skein.manager.stack.StackPlanner;
 import dev.skein.manager.stack.StopStartPlanner;

@@ -430,7 +430,7 @@ public final class ContainerRuntime extends AbstractTaskRuntime<ContainerTask> {
       try {
         pid = engine.create(id, ready.image.name(), made, request.addAllRootfs(root), runc);
       } catch (IOException e) {
-        throw staged.explain(e);
+        throw RuncErrors.explain(staged.explain(e));
       }
       joined.requireOwners();
       admitted.created();

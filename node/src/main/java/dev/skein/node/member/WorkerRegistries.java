@@ -81,6 +81,7 @@ public record WorkerRegistries(Supplier<@Nullable RegistryConfig> config, Durati
       } catch (ExecutionException e) {
         throw switch (e.getCause()) {
           case RegistryException refusal -> explained(refusal);
+          case RegistryClient.TagLimitException limit -> new TooManyTags(limit);
           case IOException failure -> failure;
           case null, default -> throw new IllegalStateException(e);
         };

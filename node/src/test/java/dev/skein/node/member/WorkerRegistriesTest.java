@@ -1,9 +1,11 @@
 package dev.skein.node.member;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.stream.IntStream;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpHandler;
 import com.sun.net.httpserver.HttpServer;
@@ -131,6 +133,23 @@ class WorkerRegistriesTest {
           respond(exchange, 401, "");
         };
     assertThat(check().getUnchecked()).contains("--with-registry-auth").doesNotContain("hunter2");
+  }
+
+  @Test
+  void tooManyTagsAreNoFailureAndAMovedTagIsStillFound() {
+    var page =
+        IntStream.range(0, 1_000).mapToObj("\"commit-%d\""::formatted).collect(joining(","));
+    handler =
+        exchange -> {
+          exchange.getResponseHeaders().add("Link", "<?last=x>; rel=\"next\"");
+          respond(exchange, 200, "{\"tags\": [" + page + "]}");
+        };
+
+    var row = check();
+
+    assertThat(row.getUnchecked()).contains("more than the limit of 50000 tags");
+    assertThat(row.getFailed()).isFalse();
+    assertThat(row.getMovedTo()).isNotEmpty();
   }
 
   @Test

@@ -20,10 +20,19 @@ public interface Registries {
     String digest(String tag) throws IOException;
 
     /// Returns all tags.
+    ///
+    /// @throws TooManyTags if they exceed a limit
     List<String> tags() throws IOException;
 
     @Override
     void close();
+  }
+
+  /// The registry works, but the repository has more tags than Skein reads.
+  final class TooManyTags extends IOException {
+    public TooManyTags(IOException cause) {
+      super(cause.getMessage(), cause);
+    }
   }
 
   /// The registry wants fewer requests.

@@ -46,9 +46,10 @@ final class RegistryLookups {
   ///
   /// @param digest that the tag has now; "" if it is unknown
   /// @param failure why a part is unknown, or ""
-  record Finding(String digest, Updates updates, String failure) {
+  /// @param skipped why the versions are unknown although nothing has failed, or ""
+  record Finding(String digest, Updates updates, String failure, String skipped) {
     static Finding failed(String failure) {
-      return new Finding("", Updates.NONE, failure);
+      return new Finding("", Updates.NONE, failure, "");
     }
   }
 
@@ -162,15 +163,18 @@ final class RegistryLookups {
       }
       List<String> tags = List.of();
       var unlisted = "";
+      var skipped = "";
       if (batch.images.keySet().stream().anyMatch(it -> VersionTag.parse(it.tag()).isPresent())) {
         try {
           tags = repository.tags();
+        } catch (Registries.TooManyTags e) {
+          skipped = e.getMessage() + ", so newer versions go unnoticed";
         } catch (IOException e) {
           unlisted = "the tags could not be listed: " + reason(account, e);
         }
       }
       for (var image : batch.images.keySet()) {
-        findings.put(image, finding(image, digests.getOrDefault(image.tag(), ""), tags, unlisted));
+        findings.put(image, finding(image, digests.getOrDefault(image.tag(), ""), tags, unlisted, skipped));
       }
       return "";
     } catch (IOException e) {
@@ -183,13 +187,13 @@ final class RegistryLookups {
   }
 
   private static Finding finding(
-      ImageName image, String digest, List<String> tags, String unlisted) {
+      ImageName image, String digest, List<String> tags, String unlisted, String skipped) {
     var version = VersionTag.parse(image.tag());
     var failure = version.isPresent() ? unlisted : "";
     if (digest.isEmpty() && !image.digest().isEmpty()) {
       failure = image.host() + " no longer has this tag";
     }
-    return new Finding(digest, version.map(it -> it.updates(tags)).orElse(Updates.NONE), failure);
+    return new Finding(digest, version.map(it -> it.updates(tags)).orElse(Updates.NONE), failure, version.isPresent() ? skipped : "");
   }
 
   /// Describes a failure, and begins the pause that it may ask for.

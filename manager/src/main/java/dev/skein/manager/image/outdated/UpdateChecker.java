@@ -130,6 +130,8 @@ public final class UpdateChecker {
     if (!finding.failure().isEmpty()) {
       var reason = UserText.shortened(UserText.oneLine(finding.failure()), REASON_CHARACTERS_MAX);
       row.setUnchecked(reason).setFailed(true);
+    } else if (!finding.skipped().isEmpty()) {
+      row.setUnchecked(finding.skipped());
     }
     return row.build();
   }

@@ -33,6 +33,9 @@ public record VersionTag(String text, String form, List<Long> numbers) {
 
   private static final int DIGITS_MAX = 6;
 
+  /// The step between major versions that is plausible however low they are.
+  private static final int SKIP_ALLOWED = 3;
+
   /// Tags that differ only in leading zeros are equally new.
   private static final Comparator<VersionTag> AGE = VersionTag::compareNumbers;
 
@@ -72,10 +75,15 @@ public record VersionTag(String text, String form, List<Long> numbers) {
     var ascending =
         tags.stream()
             .flatMap(tag -> parse(tag).stream())
-            .filter(other -> isComparable(other) && AGE.compare(other, this) > 0)
+            .filter(other -> form.equals(other.form) && AGE.compare(other, this) > 0)
             .sorted(AGE.thenComparing(VersionTag::text))
             .toList();
+    var previous = this;
     for (var other : ascending) {
+      if (!other.canFollow(previous)) {
+        break;
+      }
+      previous = other;
       if (other.major().equals(major()) || isDate(major())) {
         newer = other.text;
       } else {
@@ -85,9 +93,11 @@ public record VersionTag(String text, String form, List<Long> numbers) {
     return new Updates(newer, newerMajor);
   }
 
-  /// A much longer first number is from another numbering: `alpine:20240329` doesn't follow `3`.
-  private boolean isComparable(VersionTag other) {
-    return form.equals(other.form) && other.major().length() <= major().length() + 1;
+  /// A much higher first number is from another numbering: `20240329` doesn't follow `3`, nor does
+  /// `20.04.1` follow `5.2.3`. Real versions may skip some numbers, as Java's 8, 11 and 17 do.
+  private boolean canFollow(VersionTag previous) {
+    long before = previous.numbers.getFirst();
+    return numbers.getFirst() - before <= Math.max(SKIP_ALLOWED, before * 2 / 3);
   }
 
   private String major() {

@@ -17,6 +17,8 @@ class VersionTagTest {
           16.3-alpine | 16.4-alpine 16.10-alpine 17.0-alpine 18.1-alpine | 16.10-alpine | 18.1-alpine
           16.3-alpine | 16.4 16.4-bookworm 17-alpine 16.4.1-alpine 16.2-alpine | '' | ''
           16          | 15 16 16.4 17 latest                   | ''          | 17
+          5.2.3       | 5.2.4 6.0.0 14.3.9 20.04.1             | 5.2.4       | 6.0.0
+          8-jre       | 11-jre 17-jre 21-jre 25-jre            | ''          | 25-jre
           9           | 10 20240329                            | ''          | 10
           v1.2.3      | v1.2.4 1.2.5 v1.3.0-rc1 v2.0.0-beta.1  | v1.2.4      | ''
           1.3.0-rc.9  | 1.3.0-rc.10 1.3.0-beta.11              | 1.3.0-rc.10 | ''

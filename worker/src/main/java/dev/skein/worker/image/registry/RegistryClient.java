@@ -65,6 +65,13 @@ public final class RegistryClient implements ImageSource, AutoCloseable {
     this.patience = patience;
   }
 
+  /// A repository has more tags than [#tags] reads.
+  public static final class TagLimitException extends IOException {
+    TagLimitException(String message) {
+      super(message);
+    }
+  }
+
   /// Reads a small document from its bytes as they arrived.
   public interface Reader<T> {
     /// Checks and converts the document.
@@ -105,7 +112,7 @@ public final class RegistryClient implements ImageSource, AutoCloseable {
       var next = page.next() != null ? page.next() : unlinkedPage(page, path, tags);
       tags.addAll(page.tags());
       if (tags.size() > TAGS_MAX || (next != null && pages == TAG_PAGES_MAX)) {
-        throw new IOException(
+        throw new TagLimitException(
             "%s has more than the limit of %d tags or %d pages"
                 .formatted(image.fullRepository(), TAGS_MAX, TAG_PAGES_MAX));
       }

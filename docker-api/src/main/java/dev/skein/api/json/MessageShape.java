@@ -62,11 +62,26 @@ record MessageShape(List<Field> fields, Map<String, Field> byName, Map<Integer, 
           "skein.v1.Volume.options",
           "skein.v1.VolumeList.volumes");
 
+  /// Fields that Docker's clients parse strictly as addresses or prefixes, and that may be stored
+  /// as a user spelled them. One value that they can't parse fails a whole list.
+  private static final Set<String> ADDRESSES =
+      Set.of(
+          "skein.v1.DnsConfig.nameservers",
+          "skein.v1.EndpointAddresses.ipv4_address",
+          "skein.v1.EndpointAddresses.ipv6_address",
+          "skein.v1.EndpointAddresses.link_local_ips",
+          "skein.v1.HostConfig.dns",
+          "skein.v1.IpamConfig.auxiliary_addresses",
+          "skein.v1.IpamConfig.ip_range",
+          "skein.v1.PortBinding.host_ip");
+
   /// One field.
   ///
   /// @param always whether to write it even with its default value
   /// @param nullable whether to write null instead of leaving it out
-  record Field(FieldDescriptor descriptor, String name, boolean always, boolean nullable) {}
+  /// @param address whether to write its values in the usual spelling of addresses
+  record Field(
+      FieldDescriptor descriptor, String name, boolean always, boolean nullable, boolean address) {}
 
   /// An enum's JSON texts; the unspecified value has none.
   record EnumShape(
@@ -125,7 +140,7 @@ record MessageShape(List<Field> fields, Map<String, Field> byName, Map<Integer, 
           ALWAYS.contains(field.getFullName())
               || UnsupportedDockerFields.isOfContainers(descriptor)
               || (isOfApi(descriptor) && !nullable);
-      var shape = new Field(field, name, always, nullable);
+      var shape = new Field(field, name, always, nullable, ADDRESSES.contains(field.getFullName()));
       fields.add(shape);
       byName.put(name.toLowerCase(Locale.ROOT), shape);
       byNumber.put(field.getNumber(), shape);

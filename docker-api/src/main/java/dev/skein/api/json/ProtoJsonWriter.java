@@ -11,6 +11,7 @@ import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Duration;
 import com.google.protobuf.Timestamp;
 import com.google.protobuf.WireFormat;
+import dev.skein.common.net.NumericAddress;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.util.Arrays;
@@ -88,7 +89,19 @@ final class ProtoJsonWriter {
     if (value.isJsonNull()) {
       return null;
     }
-    return field.descriptor().isMapField() ? map(value.getAsJsonArray()) : value;
+    var json = field.descriptor().isMapField() ? map(value.getAsJsonArray()) : value;
+    return field.address() ? normalizeAddresses(json) : json;
+  }
+
+  private static JsonElement normalizeAddresses(JsonElement json) {
+    switch (json) {
+      case JsonArray list -> list.asList().replaceAll(ProtoJsonWriter::normalizeAddresses);
+      case JsonObject map -> map.asMap().replaceAll((_, value) -> normalizeAddresses(value));
+      default -> {
+        return new JsonPrimitive(NumericAddress.normalize(json.getAsString()));
+      }
+    }
+    return json;
   }
 
   private static JsonElement unset(MessageShape.Field field) throws IOException {

@@ -16,7 +16,11 @@ import dev.skein.proto.v1.ApiErrorCode;
 import dev.skein.proto.v1.Certificate;
 import dev.skein.proto.v1.Cluster;
 import dev.skein.proto.v1.ClusterSpec;
+import dev.skein.proto.v1.DnsConfig;
+import dev.skein.proto.v1.EndpointAddresses;
+import dev.skein.proto.v1.HostConfig;
 import dev.skein.proto.v1.InitRequest;
+import dev.skein.proto.v1.IpamConfig;
 import dev.skein.proto.v1.ListResponse;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.NodeRole;
@@ -27,6 +31,7 @@ import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TlsInfo;
 import dev.skein.proto.v1.UpdateState;
 import dev.skein.proto.v1.UpdateStatus;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -63,6 +68,23 @@ class ProtoJsonTest {
 
   private static ServiceSpec spec(String text) {
     return fromJson(json(text), ServiceSpec.getDefaultInstance());
+  }
+
+  /// Docker's clients reject a whole list if Go's `netip` can't parse one of its addresses.
+  @Test
+  void storedAddressesAreWrittenInTheirUsualSpelling() {
+    var given = List.of("[2001:DB8:0::1]", "[fe80::1%1]", "::ffff:010.0.0.1", "192.0.2.1");
+    var usual = "[\"2001:db8::1\",\"fe80::1%1\",\"10.0.0.1\",\"192.0.2.1\"]";
+    var dns = DnsConfig.newBuilder().addAllNameservers(given).build();
+    assertThat(ProtoJson.toJson(dns).get("Nameservers")).hasToString(usual);
+    var host = HostConfig.newBuilder().addAllDns(given).build();
+    assertThat(ProtoJson.toJson(host).get("Dns")).hasToString(usual);
+
+    var subnet = IpamConfig.newBuilder().setIpRange("[10.0.0.16]/028");
+    assertThat(ProtoJson.toJson(subnet.putAuxiliaryAddresses("[::1]", "10.0.0.05").build()))
+        .isEqualTo(json("{IPRange: '10.0.0.16/28', AuxiliaryAddresses: {'[::1]': '10.0.0.5'}}"));
+    var asked = EndpointAddresses.newBuilder().setIpv6Address("[fd00::5]").build();
+    assertThat(ProtoJson.toJson(asked).get("IPv6Address").getAsString()).isEqualTo("fd00::5");
   }
 
   @Test

@@ -20,6 +20,7 @@ import dev.skein.manager.volume.admission.SharingRules;
 import dev.skein.manager.volume.state.SharingAdvice;
 import dev.skein.model.network.Lans;
 import dev.skein.model.network.Ports;
+import dev.skein.model.network.Subnet;
 import dev.skein.model.route.LabelRoutes;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.service.RuntimeKind;
@@ -165,14 +166,16 @@ final class DeploymentDryRun {
     }
   }
 
-  /// A new LAN network needs a range, but an existing one may lack it and use its whole subnet.
+  /// A new LAN network needs a range, but an existing one may lack it and use its whole subnet. An
+  /// existing network may also have its addresses in an unusual spelling.
   private static NetworkSpec withRanges(NetworkSpec spec) {
-    if (!Lans.isLan(spec) || !spec.hasIpam()) {
+    if (!spec.hasIpam()) {
       return spec;
     }
     var filled = spec.toBuilder();
-    filled.getIpamBuilder().getConfigBuilderList().stream()
-        .filter(config -> config.getIpRange().isEmpty())
+    var configs = spec.getIpam().getConfigList().stream().map(Subnet::normalize).toList();
+    filled.getIpamBuilder().clearConfig().addAllConfig(configs).getConfigBuilderList().stream()
+        .filter(config -> Lans.isLan(spec) && config.getIpRange().isEmpty())
         .forEach(config -> config.setIpRange(config.getSubnet()));
     return filled.build();
   }

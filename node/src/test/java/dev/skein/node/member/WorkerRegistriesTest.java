@@ -5,7 +5,6 @@ import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.util.stream.IntStream;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpHandler;
 import com.sun.net.httpserver.HttpServer;
@@ -28,6 +27,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -137,8 +137,7 @@ class WorkerRegistriesTest {
 
   @Test
   void tooManyTagsAreNoFailureAndAMovedTagIsStillFound() {
-    var page =
-        IntStream.range(0, 1_000).mapToObj("\"commit-%d\""::formatted).collect(joining(","));
+    var page = IntStream.range(0, 1_000).mapToObj("\"commit-%d\""::formatted).collect(joining(","));
     handler =
         exchange -> {
           exchange.getResponseHeaders().add("Link", "<?last=x>; rel=\"next\"");

@@ -3,9 +3,13 @@ package dev.skein.common.net;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /// Parses numeric addresses; never asks a name server.
 public final class NumericAddress {
+  private static final Pattern ZERO_GROUPS = Pattern.compile("(^|:)(0(:|$)){2,}");
+  private static final Pattern PARTS =
+      Pattern.compile("\\[?(?<address>[^\\]%/]+)(?<zone>%[^\\]/]+)?]?(?:/(?<length>[0-9]{1,3}))?");
 
   private NumericAddress() {}
 
@@ -25,6 +29,23 @@ public final class NumericAddress {
     } catch (IllegalArgumentException e) {
       return Optional.empty();
     }
+  }
+
+  /// Returns the address in its usual spelling, such as `2001:db8::1`.
+  public static String text(InetAddress address) {
+    return ZERO_GROUPS.matcher(address.getHostAddress()).replaceFirst("::");
+  }
+
+  /// Returns an address, or an address with a prefix length, in its usual spelling. Other programs
+  /// reject the brackets and leading zeros that Java accepts. Any other text stays as it is.
+  public static String normalize(String given) {
+    var parts = PARTS.matcher(given);
+    if (!parts.matches() || given.startsWith("[") != given.contains("]")) {
+      return given;
+    }
+    var zone = parts.group("zone") == null ? "" : parts.group("zone");
+    var length = parts.group("length") == null ? "" : "/" + Integer.parseInt(parts.group("length"));
+    return parse(parts.group("address")).map(it -> text(it) + zone + length).orElse(given);
   }
 
   /// `HOST:PORT`, with an IPv6 address in brackets.

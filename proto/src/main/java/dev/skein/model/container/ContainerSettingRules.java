@@ -6,6 +6,7 @@ import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
 import com.google.gson.JsonPrimitive;
+import dev.skein.common.net.NumericAddress;
 import dev.skein.common.text.LetterCase;
 import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.ContainerSpec;
@@ -145,6 +146,14 @@ public final class ContainerSettingRules {
     spec.getDevicesList().forEach(ContainerSettingRules::checkDevice);
     var _ = logFileBytes(logDriver);
     var _ = logFiles(logDriver);
+  }
+
+  /// Gives the container's DNS servers their usual spelling.
+  public static void normalizeAddresses(ContainerSpec.Builder container) {
+    var servers = container.getDnsConfig().getNameserversList();
+    for (var i = 0; i < servers.size(); i++) {
+      container.getDnsConfigBuilder().setNameservers(i, NumericAddress.normalize(servers.get(i)));
+    }
   }
 
   private static void checkNames(ContainerSpec spec) {

@@ -1,5 +1,7 @@
 package dev.skein.model.network;
 
+import static dev.skein.common.net.NumericAddress.text;
+
 import dev.skein.common.net.Cidr;
 import dev.skein.common.net.NumericAddress;
 import dev.skein.proto.v1.IpamConfig;
@@ -9,7 +11,6 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /// The addresses of one subnet that services, tasks and containers may get. Immutable.
@@ -19,8 +20,6 @@ public final class Subnet {
 
   /// Host bits that are used at most; no cluster has more tasks.
   private static final int HOST_BITS_MAX = 24;
-
-  private static final Pattern ZERO_GROUPS = Pattern.compile("(^|:)(0(:|$)){2,}");
 
   private final IpamConfig config;
   private final Cidr cidr;
@@ -55,11 +54,20 @@ public final class Subnet {
     }
     var gateway = given.getGateway().isEmpty() ? text(plus(first, 1)) : given.getGateway();
     config =
-        given.toBuilder()
+        normalize(given).toBuilder()
             .setSubnet(withPrefix(first))
             .setGateway(reserve("gateway", gateway))
             .build();
     given.getAuxiliaryAddressesMap().values().forEach(each -> reserve("aux-address", each));
+  }
+
+  /// Returns the settings with the usual spelling of the range and the auxiliary addresses.
+  public static IpamConfig normalize(IpamConfig given) {
+    var usual = given.toBuilder().setIpRange(NumericAddress.normalize(given.getIpRange()));
+    given
+        .getAuxiliaryAddressesMap()
+        .forEach((name, it) -> usual.putAuxiliaryAddresses(name, NumericAddress.normalize(it)));
+    return usual.build();
   }
 
   private String reserve(String what, String given) {
@@ -143,10 +151,6 @@ public final class Subnet {
 
   private String withPrefix(InetAddress address) {
     return text(address) + "/" + cidr.prefixLength();
-  }
-
-  private static String text(InetAddress address) {
-    return ZERO_GROUPS.matcher(address.getHostAddress()).replaceFirst("::");
   }
 
   private static int hostBits(Cidr cidr) {

@@ -141,7 +141,8 @@ final class DockerRunOptions {
         .addAllHosts(host.getExtraHostsList().stream().map(DockerRunOptions::hostsLine).toList())
         .setDnsConfig(
             DnsConfig.newBuilder()
-                .addAllNameservers(host.getDnsList())
+                .addAllNameservers(
+                    host.getDnsList().stream().map(NumericAddress::normalize).toList())
                 .addAllSearch(host.getDnsSearchList())
                 .addAllOptions(host.getDnsOptionsList()))
         .setPrivileges(privileges(host.getSecurityOptList()))

@@ -314,7 +314,8 @@ final class ComposeYamlReader {
     }
     if (isRecord && SkeinExtension.resembles(name)) {
       if (!takesExtension && !isFile) {
-        context.error(place, key, "has no effect here: write x-skein directly under a service or a secret");
+        context.error(
+            place, key, "has no effect here: write x-skein directly under a service or a secret");
         return;
       } else if (!name.equals("x-skein")) {
         context.error(place, key, "unknown key: did you mean \"x-skein\"?");

@@ -174,7 +174,8 @@ final class RegistryLookups {
         }
       }
       for (var image : batch.images.keySet()) {
-        findings.put(image, finding(image, digests.getOrDefault(image.tag(), ""), tags, unlisted, skipped));
+        findings.put(
+            image, finding(image, digests.getOrDefault(image.tag(), ""), tags, unlisted, skipped));
       }
       return "";
     } catch (IOException e) {
@@ -193,7 +194,11 @@ final class RegistryLookups {
     if (digest.isEmpty() && !image.digest().isEmpty()) {
       failure = image.host() + " no longer has this tag";
     }
-    return new Finding(digest, version.map(it -> it.updates(tags)).orElse(Updates.NONE), failure, version.isPresent() ? skipped : "");
+    return new Finding(
+        digest,
+        version.map(it -> it.updates(tags)).orElse(Updates.NONE),
+        failure,
+        version.isPresent() ? skipped : "");
   }
 
   /// Describes a failure, and begins the pause that it may ask for.

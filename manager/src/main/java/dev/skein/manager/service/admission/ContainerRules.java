@@ -34,6 +34,7 @@ public final class ContainerRules {
     if (!container.getInit()) {
       container.clearInit();
     }
+    ContainerSettingRules.normalizeAddresses(container);
     if (container.getDnsConfig().getSerializedSize() == 0) {
       container.clearDnsConfig();
     }

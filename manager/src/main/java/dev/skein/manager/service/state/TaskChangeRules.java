@@ -2,6 +2,7 @@ package dev.skein.manager.service.state;
 
 import dev.skein.common.text.LetterCase;
 import dev.skein.common.time.Times;
+import dev.skein.model.container.ContainerSettingRules;
 import dev.skein.model.network.Networks;
 import dev.skein.model.replica.Singletons;
 import dev.skein.model.service.Defaults;
@@ -39,7 +40,7 @@ import java.util.regex.Pattern;
 /// | restart policy | no: the managers apply the new one at once |
 /// | a default written out, the order of variables, mounts, ulimits or hosts | no |
 /// | the order of ports | only if the task or its health check uses the first |
-/// | the spelling of a path, or whether a bind's source is created | no |
+/// | the spelling of a path or a DNS server, or whether a bind's source is created | no |
 /// | the service's labels, replicas, update and rollback configuration | no |
 public final class TaskChangeRules {
   private static final Pattern TRAILING_SLASHES = Pattern.compile("(?<=[^/])/+$");
@@ -118,6 +119,7 @@ public final class TaskChangeRules {
             .addAllUlimits(sorted(spec.getUlimitsList(), Ulimit::getName))
             .clearHosts()
             .addAllHosts(sorted(spec.getHostsList(), line -> line));
+    ContainerSettingRules.normalizeAddresses(content);
     // Docker's client lists secrets and configs in no fixed order.
     var secrets = spec.getSecretsList().stream().map(TaskChangeRules::content).toList();
     content.clearSecrets().addAllSecrets(sorted(secrets, each -> each.getFile().getName()));

@@ -8,7 +8,8 @@ import org.junit.jupiter.api.Test;
 class RuncErrorsTest {
   @Test
   void onlyTheDenialByAnOuterAppArmorProfileNamesTheHostsUpdate() {
-    var sysctl = "error during container init: open sysctl net.ipv4.ip_unprivileged_port_start file: ";
+    var sysctl =
+        "error during container init: open sysctl net.ipv4.ip_unprivileged_port_start file: ";
     var denied = new IOException(sysctl + "reopen fd 8: permission denied");
     var other = new IOException(sysctl + "no such file or directory");
 

@@ -50,6 +50,23 @@ class ComposeEndpointsTest {
     }
   }
 
+  @Test
+  void theLeaderRefusesACopyOfAnotherTeamsStackOnBothPaths(@TempDir Path directory)
+      throws Exception {
+    try (var cluster = new TwoStacks(directory)) {
+      var deployer = cluster.user("dan", "\"Role\": \"deployer\", \"Stacks\": [\"shop\"]");
+      var request =
+          JsonParser.parseString("{\"DataFrom\": {\"Stack\": \"bank\"}}").getAsJsonObject();
+      var refresh =
+          cluster.call(deployer, "POST", "/skein/v1/stacks/shop/deploy", request.toString());
+      request.addProperty("File", TwoStacks.file("shop", "third"));
+      var pasted = cluster.call(deployer, "POST", PATH, request.toString());
+
+      assertThat(List.of(refresh, pasted))
+          .allMatch(it -> it.status() == 403 && it.body().contains("stack bank"));
+    }
+  }
+
   /// Asks for the difference, and returns the request that confirms it.
   private static String confirmation(TwoStacks cluster, String edition, String variables)
       throws Exception {

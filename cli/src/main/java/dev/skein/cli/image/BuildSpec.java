@@ -1,8 +1,11 @@
 package dev.skein.cli.image;
 
+import dev.skein.model.image.ImageName;
 import java.nio.file.Path;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.UnaryOperator;
 
 /// An image to build.
 ///
@@ -49,6 +52,28 @@ public record BuildSpec(
         inline,
         args,
         additionalContexts,
+        platforms,
+        secrets,
+        options,
+        always);
+  }
+
+  /// The same build with other names for the project's images: its own, and those that it uses.
+  public BuildSpec withImageNames(UnaryOperator<String> rename) {
+    var scheme = "docker-image://";
+    var contexts = new LinkedHashMap<>(additionalContexts);
+    contexts.replaceAll((_, value) -> {
+      var image = value.startsWith(scheme) ? value.substring(scheme.length()) : "";
+      var tag = ImageName.isValid(image) ? ImageName.parse(image).familiar() : image;
+      return rename.apply(tag).equals(tag) ? value : scheme + rename.apply(tag);
+    });
+    return new BuildSpec(
+        tags.stream().map(rename).toList(),
+        context,
+        dockerfile,
+        inline,
+        args,
+        contexts,
         platforms,
         secrets,
         options,

@@ -117,6 +117,60 @@ class StackCommandsTest {
   }
 
   @Test
+  void aCopyShowsItsPlanOnceAndTheTimeOfEachVolume() {
+    skein.on(
+        DEPLOY,
+        """
+        {"Revision": 2, "Warnings": ["not copied: x"], "Copy": {"Workers": ["shop_web"],
+         "Volumes": [{"Source": "live_data", "Target": "shop_data", "Node": "w1",
+                      "Time": "2027-01-09T03:00:00Z", "Replaces": true}]}}
+        """);
+    var copied =
+        """
+        "Copied": [{"Target": "shop_a", "Node": "w1", "Time": "2027-01-09T03:00:00Z"},
+                   {"Target": "shop_b", "Node": "w2", "Time": "2027-01-09T02:00:00Z"}],
+        """;
+    inTurn(STATUS + 2, status(2, "deployed", "done", copied));
+
+    var result = stack("deploy", "--data-from", "live@2027-01-09T04:00:00+01:00");
+
+    assertThat(skein.body(DEPLOY)).contains("\"Stack\":\"live\",\"Time\":\"2027-01-09T03:00:00");
+    assertThat(result.err()).containsOnlyOnce("not copied: x");
+    assertThat(result.out())
+        .containsSubsequence(
+            "~ replace volume shop_data on w1 from live_data (backup of 2027-01-09T03:00:00Z)",
+            "call other systems: shop_web",
+            "Volume shop_b on w2 has the data from 2027-01-09T02:00:00Z.",
+            "Stack shop is deployed");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"@1h", "live@", "live@yesterday"})
+  void aSourceOrTimeThatCannotBeReadIsRefused(String value) {
+    var result = stack("deploy", "--data-from=" + value);
+
+    assertThat(result.code()).isNotZero();
+    assertThat(result.err()).contains(value, "--data-from");
+  }
+
+  @Test
+  void aCopyNeverBuildsATagThatItsSourceRuns() throws IOException {
+    Files.writeString(project.resolve("Dockerfile"), "FROM scratch\n");
+    Files.writeString(
+        project.resolve("compose.yaml"),
+        "{name: shop, services: {web: {build: ., image: team/app:1}}}");
+    skein.on(
+        "GET /services",
+        "[{\"Spec\": {\"TaskTemplate\": {\"ContainerSpec\": {\"Image\": \"team/app:1\"}}}}]");
+    skein.on("GET /skein/v1/images", "{}").on("GET /nodes", "[]");
+
+    var result = stack("deploy", "--dry-run", "--build", "--data-from", "live");
+
+    assertThat(result.err()).contains("builds shop-team-app:1 instead of team/app:1");
+    assertThat(skein.body(DEPLOY)).contains("shop-team-app:1@").doesNotContain("team/app");
+  }
+
+  @Test
   void aFailureShowsItsReasonTheLogAndTheRollback() {
     var failure = "\"Message\": \"web exits\", \"FailedTaskID\": \"t1\", \"RollbackRevision\": 3,";
     inTurn(STATUS + 2, status(2, "failed", "failed", failure));

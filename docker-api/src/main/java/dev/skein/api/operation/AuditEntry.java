@@ -31,6 +31,7 @@ import dev.skein.proto.v1.CreateRunRequest;
 import dev.skein.proto.v1.CreateTokenRequest;
 import dev.skein.proto.v1.CreateVolumeRequest;
 import dev.skein.proto.v1.CreatedService;
+import dev.skein.proto.v1.DataFrom;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.EditSecretRequest;
 import dev.skein.proto.v1.EditServiceRequest;
@@ -71,6 +72,7 @@ import dev.skein.state.Kind;
 import dev.skein.state.Kinds;
 import dev.skein.state.Tenant;
 import io.grpc.Status;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -325,11 +327,13 @@ final class AuditEntry {
         changes(UpgradeRequest.getDefaultInstance(), settings, keepsOwn);
       }
       case DeployStackRequest deploy -> {
+        dataFrom(deploy.getDataFrom());
         detail("Only", String.join(",", deploy.getOnlyList()));
         detail("Prune", deploy.getPrune() ? "true" : "");
         detail("DryRun", deploy.getDryRun() ? "true" : "");
       }
       case PastedCompose pasted -> {
+        dataFrom(pasted.getDataFrom());
         detail("Prune", pasted.getPrune() ? "true" : "");
         detail("DryRun", pasted.hasShown() ? "" : "true");
       }
@@ -410,6 +414,17 @@ final class AuditEntry {
 
   private <M extends Message> void changes(M was, M is, boolean keepsOwn) {
     record.addAllDetails(ChangedSpecFields.between(was, is, keepsOwn));
+  }
+
+  private void dataFrom(DataFrom from) {
+    detail("DataFrom", from.getStack());
+    detail(
+        "DataTime",
+        from.hasTime()
+            ? Instant.ofEpochSecond(
+                    Math.clamp(from.getTime().getSeconds(), 0, Instant.MAX.getEpochSecond()))
+                .toString()
+            : "");
   }
 
   private void copied(CopyRequest copy) {

@@ -111,6 +111,11 @@ final class DeploymentDryRun {
     return answer;
   }
 
+  /// The state after all steps.
+  ClusterState state() {
+    return scratch.state();
+  }
+
   /// Whether there is nothing to do and nothing to wait for.
   boolean isNeedless() {
     return isHealthy && answer.getChangesCount() == 0;

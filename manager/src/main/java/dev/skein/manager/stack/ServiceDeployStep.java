@@ -119,9 +119,11 @@ final class ServiceDeployStep {
             && TaskChangeRules.isSame(
                 TaskChangeRules.revision(present), TaskChangeRules.revision(spec))
             && Stacks.definition(state, revision).getUntouchedList().contains(spec.getName());
+    // A copy runs its jobs again, such as the migration that the copied data may lack.
     var follows =
-        wanted.getDependsOnList().stream()
-            .anyMatch(each -> each.getRestart() && replaced.test(each.getService()));
+        revision.hasCopy()
+            || wanted.getDependsOnList().stream()
+                .anyMatch(each -> each.getRestart() && replaced.test(each.getService()));
     if (!replacesTasks()
         && ((follows && !JobRuns.isScheduled(running) && !skipsRun())
             || (hasEnded(health, running) && !hasCompletedBefore()))) {
@@ -131,7 +133,7 @@ final class ServiceDeployStep {
     }
     restarts = replacesTasks() ? 0 : health.restarts();
     fields.addAll(SpecDiff.between(present, spec));
-    if (running.getStopped()) {
+    if (running.getStopped() && !isPaused()) {
       fields.add(SpecDiff.change("Stopped", "true", "false"));
     }
     if (!confirmed.isEmpty()) {
@@ -247,6 +249,13 @@ final class ServiceDeployStep {
             && !hasFailedAsRecorded);
   }
 
+  /// A copy's cron jobs could send mail to the source's customers, so only a user starts them.
+  private boolean isPaused() {
+    return spec.hasSchedule()
+        && (revision.hasCopy() || stack.hasCopyOf())
+        && (running == null || running.getStopped() || !present.hasSchedule());
+  }
+
   private boolean hasCompletedBefore() {
     return revision.getRestores() > 0 && revision.getCompletedList().contains(spec.getName());
   }
@@ -292,7 +301,11 @@ final class ServiceDeployStep {
     } else if (skipsRun() && beginsRun) {
       service.getJobStatusBuilder().setWaiting(true);
     }
-    StopStartSteps.resume(service, trial.now()).clearOrder();
+    if (isPaused()) {
+      service.setStopped(true).clearUpdateStatus().clearOrder();
+    } else {
+      StopStartSteps.resume(service, trial.now()).clearOrder();
+    }
     if (revision.getRestores() > 0) {
       // A rollback does not hold at canaries.
       service.setPromotedVersion(service.getSpecVersion());

@@ -95,13 +95,22 @@ public final class StackAdmission {
   }
 
   public Decision deploy(ClusterState state, DeployStackRequest request) throws Rejection {
+    return deploy(state, request, CopyFacts.NONE);
+  }
+
+  /// Decides a deployment that may copy another stack's data.
+  public Decision deploy(ClusterState state, DeployStackRequest asked, CopyFacts facts)
+      throws Rejection {
     if (DeployerRights.limits(principal)) {
-      checkAsked(new DeployerRights(principal, state, state), request);
+      checkAsked(new DeployerRights(principal, state, state), asked);
     }
-    var name = request.getName();
-    var stack = StackRevisions.withCompleted(state, withAuths(storedOrNew(state, name), request));
+    var name = asked.getName();
+    var stack = StackRevisions.withCompleted(state, withAuths(storedOrNew(state, name), asked));
     requireNotRemoved(state, stack);
-    var renewed = withPasted(ExpiringStacks.renewed(state, stack, request, now), request);
+    var copy = new CopyAdmission(state, stack, asked, principal, facts, now);
+    var request = copy.request();
+    var renewed =
+        copy.record(withPasted(ExpiringStacks.renewed(state, stack, request, now), request));
     var source = DeploymentSource.of(state, request);
     var problems = new StackErrors();
     var timeout =
@@ -135,6 +144,7 @@ public final class StackAdmission {
           .getCheckpointBuilder()
           .setKeep(request.getCheckpointKeep());
     }
+    copy.begin(revision);
     var kept = new ArrayList<String>();
     var merged = StackProtections.protect(state, stack, definition, revision.build(), kept);
     // The definition comes first, because it keeps its versions from being collected.
@@ -143,6 +153,7 @@ public final class StackAdmission {
     var next = StackRevisions.begun(stack, revision, now);
     var dryRun = rehearse(state, changes, next, request.getRegistryAuthsMap().values(), problems);
     source.describe(state, stack, dryRun.answer());
+    copy.complete(revision, dryRun.state(), ids, dryRun.answer());
     dryRun.answer().addAllWarnings(kept);
     dryRun.answer().addAllWarnings(draft.warnings());
     dryRun.answer().addAllWarnings(new SharedVolumeAffinity(state).warnings(name, definition));
@@ -150,10 +161,10 @@ public final class StackAdmission {
     dryRun.answer().addAllWarnings(TraefikHints.warnings(state, specs));
     DeploymentReview.tell(
         dryRun.answer(), GeneratedSecretRules.ofNewValues(state, draft.generated(), specs));
-    if (!DeployerRights.limits(principal)) {
+    if (!DeployerRights.limits(principal) && !request.hasDataFrom()) {
       dryRun.answer().addAllWarnings(OrphanedServices.ofRenamedProject(state, name, specs));
     }
-    if (stack.getRevisionsCount() == 0) {
+    if (stack.getRevisionsCount() == 0 && !request.hasDataFrom()) {
       dryRun.answer().addAllWarnings(OrphanedServices.ofRemovedStack(state, name, specs));
     }
     if (renewed.hasExpiry()) {
@@ -191,7 +202,7 @@ public final class StackAdmission {
               .setMessage("the stack as another client had deployed it");
       stack = StackRevisions.begun(stack, found, now);
     }
-    revision.setMessage(summary(dryRun.answer().getChangesList()));
+    revision.setMessage(copy.describe() + summary(dryRun.answer().getChangesList()));
     return decided(state, StackRevisions.begun(stack, revision, now), dryRun, changes);
   }
 
@@ -337,7 +348,12 @@ public final class StackAdmission {
     } else if (stack != null && stack.getSpec().getName().equals(name)) {
       trial.apply(StackRevisions.removal(stack));
     }
-    var warnings = ResourceSteps.removeAll(trial, name);
+    var warnings = new ArrayList<>(ResourceSteps.removeAll(trial, name));
+    if (!volumes && stack != null && stack.getExpiry().getErases()) {
+      warnings.add(
+          "the volumes with the data of stack %s stay, and no longer expire: remove them with \"skein stack rm --volumes %s\""
+              .formatted(stack.getCopyOf().getStack(), name));
+    }
     if (trial.changes().isEmpty() && warnings.isEmpty()) {
       throw Rejection.notFound("stack %s not found", name);
     }
@@ -493,6 +509,7 @@ public final class StackAdmission {
             && asked.getPrune() == latest.getPrune()
             && asked.hasCheckpoint() == latest.hasCheckpoint()
             && asked.hasRevert() == latest.hasRevert()
+            && CopyAdmission.isRepeated(asked, latest)
             && asked.getRestores() == latest.getRestores()
             && definition.getUntouchedList().equals(present.getUntouchedList())
             && definition.getSecretsList().equals(present.getSecretsList())
@@ -500,6 +517,7 @@ public final class StackAdmission {
     var isDone =
         dryRun.isNeedless()
             && !asked.hasRevert()
+            && !asked.hasCopy()
             && asked.getEdited() == latest.getEdited()
             && latest.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED;
     return (isRepeated || isDone) && DefinitionMapper.isSame(definition, present);

@@ -110,6 +110,9 @@ public final class StackPlanner implements Planner {
       if (changes.isEmpty() && stack.hasExpiry() && mayGoOn) {
         changes.addAll(ExpiringStacks.step(state, stack, now, wakes));
       }
+      if (changes.isEmpty() && dirty.stacks()) {
+        changes.addAll(CopySteps.undo(state, stack, now));
+      }
       if (changes.isEmpty() && ManualRecovery.mayFollow(stack) && concerns(dirty, state, stack)) {
         changes.addAll(ManualRecovery.step(state, stack, ids, now, wakes));
       }
@@ -154,7 +157,14 @@ public final class StackPlanner implements Planner {
       if (!Stacks.isDeploying(stack)
           && !stack.getExpiry().getVolumes()
           && !alive.contains(stack.getSpec().getName())) {
-        changes.add(ChangeSets.remove(Kinds.STACK, stack.getId(), stack.getVersion()));
+        // The client of a first copy that has failed has yet to read why.
+        var isCopy = Stacks.latest(stack).hasCopy();
+        var end = new RecordedWait(Times.instant(stack.getUpdatedAt()), UPLOAD_TIME).end(now);
+        if (isCopy && end.isAfter(now)) {
+          wakes.add(new Wakeup(new DirtyKey.OfStacks(), end));
+        } else {
+          changes.add(ChangeSets.remove(Kinds.STACK, stack.getId(), stack.getVersion()));
+        }
       }
     }
     for (var definition : state.objects(Kinds.STACK_DEFINITION).values()) {
@@ -277,6 +287,9 @@ public final class StackPlanner implements Planner {
         throw Rejection.precondition(
             "not deployed within %s: it waits for %s",
             GoDuration.format(timeout().toNanos()), revision.getAwaited());
+      }
+      if (revision.hasCopy()) {
+        return CopySteps.next(trial, stack);
       }
       return StackRevisions.withLatest(
           stack,

@@ -61,6 +61,7 @@ public record StackRequests(
                 it -> request.getOnlyCount() == 0 || request.getOnlyList().contains(it.getName()))
             .toList();
     var mayTie = !DeployerRights.limits(deployer());
+    var facts = request.hasDataFrom() ? askAboutCopy(request) : CopyFacts.NONE;
     if (!mayTie) {
       // Nodes inspect the mounts as root, so a refusal must come first.
       var latest = UnaryResponse.await(store.read());
@@ -68,11 +69,19 @@ public record StackRequests(
       if (earlier != null) {
         return earlier;
       }
-      var _ = admission.deploy(latest, request);
+      var _ = admission.deploy(latest, request, facts);
     }
     var found = UnaryResponse.await(FoundData.ask(store.state(), specs, nodes));
-    Rules rules = state -> found.amend(state, specs, admission.deploy(state, request), mayTie);
+    Rules rules =
+        state -> found.amend(state, specs, admission.deploy(state, request, facts), mayTie);
     return carryOut(new ChangeStack(request.getName(), rules), request.getDryRun());
+  }
+
+  private CopyFacts askAboutCopy(DeployStackRequest request)
+      throws StatusException, InterruptedException {
+    var state = UnaryResponse.await(store.read());
+    CopyAdmission.check(state, request, deployer());
+    return CopyFacts.ask(state, request.getDataFrom(), nodes, !DeployerRights.limits(deployer()));
   }
 
   public DeployStackResponse rollback(RollbackStackRequest request)

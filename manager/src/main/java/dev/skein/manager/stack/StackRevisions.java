@@ -12,6 +12,7 @@ import dev.skein.model.task.TaskStates;
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.Stack;
+import dev.skein.proto.v1.StackCopy;
 import dev.skein.proto.v1.StackRevision;
 import dev.skein.proto.v1.StackServiceState;
 import dev.skein.proto.v1.StackServiceStatus;
@@ -50,6 +51,9 @@ final class StackRevisions {
       var kept = revision.toBuilder().clearRemovals().clearDeployer();
       if (revision.getNumber() != Stacks.latest(stack).getNumber()) {
         kept.clearServices();
+        if (kept.hasCopy()) {
+          kept.setCopy(StackCopy.newBuilder().setFrom(kept.getCopy().getFrom()));
+        }
       }
       if (revision.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYING) {
         kept.setState(DeploymentState.DEPLOYMENT_STATE_SUPERSEDED);
@@ -190,7 +194,9 @@ final class StackRevisions {
 
   /// Whether the revision has not got beyond taking or copying a checkpoint.
   static boolean hasChangedNothing(StackRevision revision) {
-    return !revision.getAwaited().isEmpty() && !revision.getRevert().getStopping();
+    return !revision.getAwaited().isEmpty()
+        && !revision.getRevert().getStopping()
+        && !revision.getCopy().getSwitching();
   }
 
   private static String closed(Stack stack) {
@@ -206,6 +212,9 @@ final class StackRevisions {
     var name = stack.getSpec().getName();
     if (hasChangedNothing(revision)) {
       return "; nothing was changed";
+    } else if (revision.hasCopy() && !revision.getAwaited().isEmpty()) {
+      return "; the stack is stopped, and gets the copied volumes when their nodes respond: then"
+          + " repeat the command";
     } else if (revision.getAwaited().isEmpty()) {
       return CheckpointSteps.isTaken(revision)
           ? "; to return to the data from before it: skein stack rollback --checkpoint " + name

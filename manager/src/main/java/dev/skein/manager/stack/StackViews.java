@@ -3,6 +3,7 @@ package dev.skein.manager.stack;
 import dev.skein.common.time.Times;
 import dev.skein.manager.access.read.ReadScope;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.copy.CopyJobs;
 import dev.skein.manager.stack.state.Commits;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.proto.v1.DeploymentState;
@@ -52,6 +53,7 @@ public final class StackViews {
           .addAllCommits(
               Commits.ofStack(state, stack, services.getOrDefault(summary.getName(), List.of())))
           .setRevision(latest.getNumber())
+          .setCopyOf(stack.getCopyOf().getStack())
           .setState(latest.getState())
           .setUpdatedAt(stack.getUpdatedAt());
     }
@@ -74,6 +76,7 @@ public final class StackViews {
             .setRevision(revision.getNumber())
             .setState(revision.getState())
             .addAllServices(revision.getServicesList())
+            .addAllCopied(CopyJobs.describe(state, revision.getCopy()))
             .setFailedTaskId(revision.getFailedTaskId())
             .setRollbackRevision(revision.getRollbackRevision());
     for (var service : Stacks.definition(state, revision).getServicesList()) {

@@ -9,6 +9,7 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceStates;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.state.UpdateStates;
+import dev.skein.manager.stack.state.StackCopies;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeLocator;
 import dev.skein.model.task.TaskStates;
@@ -80,6 +81,9 @@ final class StopStartSteps {
     var name = request.getStack();
     if (request.getServicesCount() == 0 && !name.isEmpty() && scope.seesStack(name)) {
       chosen.putAll(Stacks.members(state, Kinds.SERVICE, name));
+      if (!chosen.values().stream().allMatch(service -> StackCopies.isPaused(state, service))) {
+        chosen.values().removeIf(service -> StackCopies.isPaused(state, service));
+      }
     }
     for (var ref : request.getServicesList()) {
       var service = ObjectLookup.service(scope, ref);

@@ -19,6 +19,9 @@
 /// `CheckpointCoverage` finds, or for a rollback `RevertSteps`, whose jobs `VolumeJobPlanner`
 /// holds.
 ///
+/// A revision with `copy` awaits `CopySteps` instead, whose jobs `CopyAdmission` has drafted with
+/// the package `copy`.
+///
 /// `EditAdmission` changes a service or a secret as its command would, and records a revision in
 /// the same commit. The planner then only waits for the changed services.
 ///

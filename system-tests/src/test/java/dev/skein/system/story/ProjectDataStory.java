@@ -171,4 +171,51 @@ abstract class ProjectDataStory extends ContainerLabStory {
         .contains("nothing was changed");
     assertThat(skein("service ps -q --filter desired-state=running keep_app")).isEqualTo(task);
   }
+
+  /// Each task adds its stack's row to a named volume, and logs all rows.
+  private static String copied(String row, String node) throws Exception {
+    var text =
+        """
+        services:
+          db:
+            image: %s
+            restart: always
+            network_mode: none
+            command: [sh, -c, '%s']
+            environment: [ROW=%s]
+            volumes: [rows:/db]
+            deploy: {update_config: {monitor: 1ms}, placement: {constraints: [node.hostname==%s]}}
+        volumes: {rows: {}}
+        """
+            .formatted(image(), SCRIPT.replace("$", "$$"), row, node);
+    return Files.writeString(directory.resolve("compose.yaml"), text).toString();
+  }
+
+  @Test
+  @Order(5)
+  void aStackStartsOnACopyOfAnotherNodesDataAndIsRefreshedOnlyWithConsent() throws Exception {
+    try {
+      skein("stack deploy -c ? live", copied("p", "m1"));
+      awaitRows("live_db", "p");
+      var task = skein("service ps -q live_db");
+
+      assertThat(skein("stack deploy --data-from live -c ? trial", copied("s", "w1")))
+          .contains("create volume trial_rows on w1 from live_rows", "The copied data is from");
+      awaitRows("trial_db", "ps");
+
+      var file = copied("t", "w1");
+      assertThat(manager.fails("stack", "deploy", "--data-from", "live", "-c", file, "trial"))
+          .contains("replaces that in volume trial_rows", "--accept-losses data");
+      skein("stack deploy --data-from live --accept-losses data -c ? trial", file);
+      awaitRows("trial_db", "pt");
+
+      assertThat(skein("service ps -q live_db")).isEqualTo(task);
+      assertThat(skein("exec live_db cat /db/rows")).isEqualTo("p");
+      Await.soon(
+          "the temporary checkpoints are gone",
+          () -> assertThat(skein("volume checkpoints -q live_db")).isEmpty());
+    } finally {
+      var _ = manager.run("stack", "rm", "live", "trial");
+    }
+  }
 }

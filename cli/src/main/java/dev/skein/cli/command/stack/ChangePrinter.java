@@ -36,7 +36,10 @@ final class ChangePrinter {
     answer.getWarningsList().forEach(context::warn);
     if ("json".equals(arguments.text("format"))) {
       printJson(context, answer.getChangesList(), volumes);
-    } else if (answer.getChangesCount() == 0 && volumes.isEmpty() && answer.getRestores() == 0) {
+    } else if (answer.getChangesCount() == 0
+        && volumes.isEmpty()
+        && answer.getRestores() == 0
+        && !answer.hasCopy()) {
       context.println("Stack " + stack + " is up to date.");
     } else {
       printOrigin(context, answer);

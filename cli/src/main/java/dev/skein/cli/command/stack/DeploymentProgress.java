@@ -94,7 +94,7 @@ final class DeploymentProgress {
 
   /// A return to a checkpoint may change nothing but the data.
   private static boolean isUnchanged(DeployStackResponse begun) {
-    return begun.getChangesCount() == 0 && begun.getRestores() == 0;
+    return begun.getChangesCount() == 0 && begun.getRestores() == 0 && !begun.hasCopy();
   }
 
   private int follow(DeployStackResponse begun) throws IOException {
@@ -103,6 +103,9 @@ final class DeploymentProgress {
       return interrupted();
     }
     if (end.getState() == DeploymentState.DEPLOYMENT_STATE_DEPLOYED) {
+      if (begun.hasCopy()) {
+        DataFromOption.describeTimes(end.getCopiedList()).forEach(this::say);
+      }
       say(
           (isUnchanged(begun)
                   ? "Stack %s is up to date (revision %d)."

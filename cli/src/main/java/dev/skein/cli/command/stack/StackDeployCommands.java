@@ -70,6 +70,7 @@ final class StackDeployCommands {
             DeploymentOrigin.MESSAGE,
             Flag.bool("build", "Build the images even if their files are unchanged"),
             Flag.bool("rollback-on-failure", "Roll back the whole stack if the deployment fails"),
+            DataFromOption.FLAG,
             Flag.bool("checkpoint", "Checkpoint the volumes before deploying"),
             Flag.of(
                     "checkpoint-keep",
@@ -85,6 +86,8 @@ final class StackDeployCommands {
             "skein stack deploy",
             "skein stack deploy --rollback-on-failure -c compose.yaml -c production.yaml shop",
             "skein stack deploy --checkpoint -m 'Migrate the orders table'",
+            "skein stack deploy --data-from shop staging",
+            "skein stack deploy --data-from shop@1h --expires 2h rescue",
             "skein stack deploy --expires 7d --expire-volumes pr-42",
             "skein stack deploy --service web")
         .calls((context, arguments, client) ->
@@ -133,11 +136,13 @@ final class StackDeployCommands {
     var conversion = project == null ? null : binds.convert(project, problems);
     ComposeFlags.report(context, problems);
     var stack = requireNonNull(project).name();
-    var request = request(arguments, project, requireNonNull(conversion), chosen);
+    var request = request(context, arguments, project, requireNonNull(conversion), chosen);
     if (words.size() == 1 && !arguments.has("compose-file") && !arguments.has("file")) {
       refuseServiceAsStack(client, project, request);
     }
 
+    conversion = CopyImageTags.protect(context, client, request, conversion);
+    request = request.toBuilder().setContent(conversion.content()).build();
     adviseOnLocalCluster(context, client, request);
     var origin = new DeploymentOrigin(context, project, conversion, arguments.text("message", ""));
     var images = new DeploymentImagePinner(context, arguments, client, conversion, request);
@@ -148,9 +153,16 @@ final class StackDeployCommands {
       int code;
       if (dryRun) {
         var answer = send(client, origin, images.asTheyWouldBe().setDryRun(true));
+        if (answer.hasCopy()) {
+          DataFromOption.printPlan(context, request, answer.getCopy());
+        }
         code = ChangePrinter.preview(context, arguments, stack, answer, binds.changed());
       } else {
-        var begun = begin(client, origin, images, binds);
+        var told =
+            request.hasDataFrom()
+                ? DataFromOption.announce(context, images.unpublished())
+                : List.<String>of();
+        var begun = DataFromOption.withoutWarnings(begin(client, origin, images, binds), told);
         code = follow(context, arguments, client, request, begun, problems);
       }
       tags.warnings().forEach(context::warn);
@@ -202,7 +214,11 @@ final class StackDeployCommands {
   }
 
   private static DeployStackRequest request(
-      Arguments arguments, ComposeProject project, ConvertedStack conversion, List<String> chosen) {
+      CommandContext context,
+      Arguments arguments,
+      ComposeProject project,
+      ConvertedStack conversion,
+      List<String> chosen) {
     var stack = project.name();
     var request =
         DeployStackRequest.newBuilder()
@@ -216,6 +232,7 @@ final class StackDeployCommands {
       throw new UsageException("--timeout must be longer than 0");
     }
     arguments.copyDuration("timeout", request::setTimeout);
+    DataFromOption.read(context, arguments, request);
     var lifetime = arguments.get("expires", Duration.class);
     if (lifetime != null && !lifetime.isZero()) {
       request.setExpiresAfter(Times.proto(lifetime));

@@ -122,6 +122,12 @@ public record ComposeEndpoints(
       return result.build();
     }
     var asked = StackEndpoints.normalized(read.toBuilder());
+    if (pasted.hasDataFrom()) {
+      asked.setDataFrom(pasted.getDataFrom());
+    }
+    if (pasted.hasExpiresAfter()) {
+      asked.setExpiresAfter(pasted.getExpiresAfter());
+    }
     var answer = control.call().deployStack(asked.setDryRun(true).build());
     var digest = digest(answer);
     if (pasted.hasShown()) {
@@ -137,6 +143,9 @@ public record ComposeEndpoints(
     result.getShownBuilder().setDigest(digest).setTime(Times.timestamp(now));
     result.addAllChanges(answer.getChangesList()).addAllWarnings(answer.getWarningsList());
     result.addAllLosses(answer.getLossesList());
+    if (answer.hasCopy()) {
+      result.setCopy(answer.getCopy());
+    }
     return result.setRevision(answer.getRevision()).build();
   }
 
@@ -172,7 +181,10 @@ public record ComposeEndpoints(
 
   /// Covers the revision's number and the changes, but not the tasks, which come and go.
   private static String digest(DeployStackResponse answer) {
-    var shown = answer.toBuilder().clearWarnings();
+    var shown = answer.toBuilder().clearWarnings().clearExpiresAt();
+    if (shown.hasCopy()) {
+      shown.getCopyBuilder().getVolumesBuilderList().forEach(each -> each.clearBytes().clearNode());
+    }
     shown.getChangesBuilderList().forEach(each -> each.clearReplacedTasks().clearReplacedCount());
     return UUID.nameUUIDFromBytes(shown.build().toByteArray()).toString();
   }

@@ -98,6 +98,9 @@ public final class Redaction {
           SlotIdentity node_id hostname
           SpreadPreference spread_descriptor
           StackDefinition untouched
+          StackCopy stopped
+          DataFrom stack
+          CopyOrigin stack hosts ports networks
           StackRevision definition_id removals failed_task_id user
           StackRevert job_ids
           StackServiceStatus name failed_task_id
@@ -115,7 +118,7 @@ public final class Redaction {
           VolumeBackupConfig repository schedule timezone include exclude
           VolumeClaim service volume
           NextStandby id node_id base_id
-          VolumeJob base_id predates disk
+          VolumeJob base_id predates disk checkpoint_node_id
           VolumeJob volumes source_node_id target_node_id origin backup_service task_id
           VolumeOptions seed_image
           ProjectBind path service
@@ -195,6 +198,7 @@ public final class Redaction {
           SlotExplanation slot task_id node_id
           StackRevision user_message
           StackStatus name failed_task_id
+          CopiedVolume source target source_node node
           Templating name
           TlsInfo trust_root cert_issuer_subject cert_issuer_public_key
           TmpfsOption elements

@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.backup;
 
+import dev.skein.manager.volume.remote.RemoteRepository;
 import dev.skein.common.time.Times;
 import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.rpc.Rejection;

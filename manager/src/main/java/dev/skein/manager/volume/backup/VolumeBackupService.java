@@ -1,5 +1,6 @@
 package dev.skein.manager.volume.backup;
 
+import dev.skein.manager.volume.remote.RemoteRepository;
 import dev.skein.manager.access.owner.SnapshotOwners;
 import dev.skein.manager.access.write.VolumeRights;
 import dev.skein.manager.admission.MutationExecutor;

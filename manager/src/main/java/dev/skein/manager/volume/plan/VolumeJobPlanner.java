@@ -22,6 +22,7 @@ import dev.skein.manager.service.state.Slot;
 import dev.skein.manager.service.state.SlotHistory;
 import dev.skein.manager.service.successor.Successors;
 import dev.skein.manager.service.successor.Successors.Reason;
+import dev.skein.manager.stack.state.StackCopies;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
@@ -34,6 +35,7 @@ import dev.skein.model.node.NodeConditions;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.CopySettings;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.Task;
@@ -140,6 +142,9 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
         switchOver(job);
         return;
       }
+      if (job.getOrigin().equals(StackCopies.ORIGIN) && followsCopy(job)) {
+        return;
+      }
       var reason = Migrations.is(job) ? Migrations.loss(state, job) : loss(job);
       if (reason != null) {
         fail(job, reason);
@@ -154,6 +159,21 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
       } else {
         stopped(job);
       }
+    }
+
+    /// Switches or fails a job of a stack's copy together with the others, whatever has become of
+    /// its node. Returns whether it has done so.
+    private boolean followsCopy(VolumeJob job) {
+      var revision = StackCopies.revisionOf(state, job);
+      if (revision.getCopy().getSwitching()) {
+        var switching = VolumeJobs.entering(job, VOLUME_JOB_PHASE_SWITCHING, now);
+        plan.update(StandbySuccession.named(state, switching).build());
+      } else if (!StackCopies.isCopying(revision)) {
+        fail(job, "the deployment of its stack has ended");
+      } else {
+        return false;
+      }
+      return true;
     }
 
     /// Returns why the job can't go on with its nodes, or null if it can, or may wait for them.
@@ -257,8 +277,11 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
           && !isPast(now, Duration.between(now, FailoverRules.awaitedUntil(owner, now)));
     }
 
-    /// A stack's volumes return together, once its rollback has stopped the services.
+    /// A stack's volumes return together, once its rollback or copy has stopped the services.
     private boolean isHeld(VolumeJob job) {
+      if (CopySettings.isCopy(job)) {
+        return !StackCopies.revisionOf(state, job).getCopy().getSealing();
+      }
       var rollback = job.getOrigin().equals(Stacks.ROLLBACK) ? Stacks.rollbackOf(state, job) : null;
       if (rollback == null || rollback.getRevert().getSwitching()) {
         return false;
@@ -344,7 +367,7 @@ public record VolumeJobPlanner(TaskFactory factory, VolumeClaimPlanner claims) i
         plan.update(VolumeJobs.entering(job, VOLUME_JOB_PHASE_FINISHING, now).build());
       } else if (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP) {
         plan.update(VolumeJobs.entering(job, VOLUME_JOB_PHASE_DONE, now).build());
-      } else {
+      } else if (!CopySettings.isCopy(job)) {
         // A move whose source has died has the only copy that is left.
         var isLast = !isStopping && VolumeJobs.isLost(state, job.getSourceNodeId());
         var obstacle = isLast ? null : obstacle(job, group(job));

@@ -13,6 +13,7 @@ import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.code.ReleasedSentences;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.AnonymousVolumes;
+import dev.skein.model.volume.CopySettings;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Task;
@@ -198,6 +199,10 @@ public final class VolumeJobRules {
           "job %s is a standby, which lasts as long as its setting: end it with \"skein service"
               + " update --standby=false SERVICE\"",
           job.getId());
+    }
+    if (CopySettings.isCopy(job) && job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_STOPPING) {
+      throw Rejection.precondition(
+          "job %s can't be cancelled: its stack is switching to the copied volumes", job.getId());
     }
     if (!VolumeJobs.isBeforeSwitch(job)) {
       throw Rejection.precondition(

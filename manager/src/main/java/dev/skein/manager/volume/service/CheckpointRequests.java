@@ -10,6 +10,7 @@ import dev.skein.manager.node.NodeNames;
 import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.StackCopies;
 import dev.skein.manager.volume.admission.OmittedMounts;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.plan.CheckpointRules;
@@ -152,7 +153,8 @@ final class CheckpointRequests {
     var asked = request.getCheckpointsList();
     var chosen = new ArrayList<VolumeCheckpoint>();
     for (var each : listed.getCheckpointsList()) {
-      if ((asked.isEmpty() || asked.stream().anyMatch(ref -> isNamed(each, ref)))
+      var isTemporary = each.getName().startsWith(StackCopies.CHECKPOINT_PREFIX);
+      if ((asked.isEmpty() ? !isTemporary : asked.stream().anyMatch(ref -> isNamed(each, ref)))
           && chosen.stream().noneMatch(newer -> overlap(newer, each))) {
         chosen.add(each);
       }

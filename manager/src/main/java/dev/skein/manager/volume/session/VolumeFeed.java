@@ -17,6 +17,7 @@ import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.image.PullPolicy;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.task.TaskImages;
+import dev.skein.model.volume.CopySettings;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.AgentMessage;
 import dev.skein.proto.v1.DispatcherMessage;
@@ -169,7 +170,8 @@ public final class VolumeFeed implements NodeFeed {
   }
 
   private static List<String> busyNodes(VolumeJob job) {
-    return Stream.of(job.getSourceNodeId(), job.getTargetNodeId())
+    return Stream.of(job.getSourceNodeId(), job.getTargetNodeId(), job.getCheckpointNodeId())
+        .distinct()
         .filter(nodeId -> VolumeJobs.hasWork(job, nodeId))
         .toList();
   }
@@ -285,13 +287,15 @@ public final class VolumeFeed implements NodeFeed {
         VolumeOrder.newBuilder().setJob(isStandby ? StandbySettings.withoutRounds(job) : job);
     // Without this, a 0.9.0 node keeps the tasks of a backup stopped during the upload.
     order.setRestartsEarly(true);
-    var source = state.node(job.getSourceNodeId());
-    order.setSourceName(VolumeJobs.nodeName(state, job.getSourceNodeId()));
+    var sourceId = CopySettings.isRemote(job) ? job.getCheckpointNodeId() : job.getSourceNodeId();
+    var source = state.node(sourceId);
+    order.setSourceName(VolumeJobs.nodeName(state, sourceId));
     order.setTargetName(VolumeJobs.nodeName(state, job.getTargetNodeId()));
     if (source != null
         && nodeId.equals(job.getTargetNodeId())
         && (job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE
             || isStandby
+            || CopySettings.isRemote(job)
             || Migrations.is(job))) {
       order.setSourceAddr(source.getStatus().getAddr());
       order.setSourcePort(Objects.requireNonNull(heard.get(job.getId())).port);

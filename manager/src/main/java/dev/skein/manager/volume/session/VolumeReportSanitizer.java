@@ -3,6 +3,7 @@ package dev.skein.manager.volume.session;
 import com.google.protobuf.Duration;
 import dev.skein.common.time.Times;
 import dev.skein.manager.session.feed.ReportSanitizer;
+import dev.skein.manager.stack.state.StackCopies;
 import dev.skein.manager.vm.state.Migrations;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.model.volume.Mounts;
@@ -94,6 +95,11 @@ public final class VolumeReportSanitizer {
         && nodeId.equals(job.getTargetNodeId())
         && (StandbySettings.isStandby(job) || StandbySettings.isFailover(job))) {
       addRound(intake, told, taken);
+    }
+    if (job.getOrigin().equals(StackCopies.ORIGIN)
+        && told.hasDataTime()
+        && ReportSanitizer.isTime(told.getDataTime())) {
+      taken.setDataTime(Times.timestamp(Times.instant(told.getDataTime())));
     }
     taken.setNoRoom(told.getNoRoom() && nodeId.equals(job.getTargetNodeId()));
     if (progress.hasFrozen()) {

@@ -195,6 +195,9 @@ final class VolumeReportWriter {
     if (report.getBytes() > 0) {
       next.setBytes(report.getBytes());
     }
+    if (isSource && report.hasDataTime()) {
+      next.setDataTime(report.getDataTime());
+    }
     if (isTarget && report.hasPause()) {
       next.setPause(report.getPause());
     }

@@ -8,6 +8,7 @@ import dev.skein.model.cluster.WatchedTime;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.service.Defaults;
 import dev.skein.model.task.TaskStates;
+import dev.skein.model.volume.CopySettings;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.Node;
@@ -213,7 +214,7 @@ public final class VolumeJobs {
     var isSource = !nodeId.isEmpty() && nodeId.equals(job.getSourceNodeId());
     var isTarget = !nodeId.isEmpty() && nodeId.equals(job.getTargetNodeId());
     if (!isFinished(job)) {
-      return isSource || isTarget;
+      return isSource || isTarget || CopySettings.isServedBy(job, nodeId);
     }
     var last =
         job.getPhase() == VolumeJobPhase.VOLUME_JOB_PHASE_DONE && !job.getTargetNodeId().isEmpty()
@@ -259,7 +260,9 @@ public final class VolumeJobs {
               case VOLUME_JOB_TYPE_STANDBY -> "standby of volume " + volumes;
               case VOLUME_JOB_TYPE_CHECKPOINT -> "checkpoint of volume " + volumes;
               case VOLUME_JOB_TYPE_RESTORE ->
-                  (StandbySettings.isFailover(job) ? "failover" : "restore")
+                  (StandbySettings.isFailover(job)
+                          ? "failover"
+                          : CopySettings.isCopy(job) ? "copy" : "restore")
                       + " of volume "
                       + volumes;
               case VOLUME_JOB_TYPE_MOVE, VOLUME_JOB_TYPE_UNSPECIFIED, UNRECOGNIZED ->

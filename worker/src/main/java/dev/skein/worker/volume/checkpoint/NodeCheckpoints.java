@@ -4,6 +4,7 @@ import dev.skein.common.time.GoDuration;
 import dev.skein.common.time.Times;
 import dev.skein.host.file.DiskCaches;
 import dev.skein.model.volume.BackupSettings;
+import dev.skein.model.volume.CopySettings;
 import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.RecoverQuestion;
 import dev.skein.proto.v1.VolumeCheckpoint;
@@ -16,6 +17,7 @@ import dev.skein.worker.volume.job.GuestCheckpoints;
 import dev.skein.worker.volume.job.VolumeSizes;
 import dev.skein.worker.volume.standby.LocalRound;
 import dev.skein.worker.volume.store.CheckpointStore;
+import dev.skein.worker.volume.store.CopiedVolumes;
 import dev.skein.worker.volume.store.VolumeStore;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -117,7 +119,13 @@ public record NodeCheckpoints(
   public void revert(VolumeJob job, Path staging, Consumer<VolumeProgress> progress)
       throws IOException, InterruptedException {
     try (var kept = store.checkpoints().open(job.getCheckpointId())) {
-      copy(kept, job.getVolumesList(), staging, progress);
+      if (CopySettings.isCopy(job)) {
+        var copies = CopiedVolumes.begin(job, staging);
+        copy(kept, CopiedVolumes.sourceNames(job), copies, progress);
+        CopiedVolumes.rename(job, copies, staging);
+      } else {
+        copy(kept, job.getVolumesList(), staging, progress);
+      }
     }
   }
 

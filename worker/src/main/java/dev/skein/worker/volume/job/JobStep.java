@@ -1,5 +1,6 @@
 package dev.skein.worker.volume.job;
 
+import dev.skein.model.volume.CopySettings;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.VolumeJob;
@@ -117,6 +118,9 @@ public enum JobStep {
       return ofCheckpoint(job);
     }
     var steps = new ArrayList<JobStep>();
+    if (CopySettings.isServedBy(job, nodeId)) {
+      steps.add(SERVE);
+    }
     if (migrates(job)) {
       steps.addAll(job.getSourceNodeId().equals(nodeId) ? ofDeparture(job) : List.of());
       steps.addAll(job.getTargetNodeId().equals(nodeId) ? ofArrival(job) : List.of());
@@ -222,7 +226,8 @@ public enum JobStep {
   }
 
   private static List<JobStep> ofTarget(VolumeJob job) {
-    var read = job.getCheckpointId().isEmpty() ? RESTORE : REVERT;
+    var read =
+        job.getCheckpointId().isEmpty() ? RESTORE : CopySettings.isRemote(job) ? PULL : REVERT;
     var moves = job.getType() == VolumeJobType.VOLUME_JOB_TYPE_MOVE;
     return switch (job.getPhase()) {
       case VOLUME_JOB_PHASE_COPYING ->

@@ -43,7 +43,14 @@ final class VolumeStepExecutor {
       case INSPECT -> {}
       case BACK_UP ->
           result.mergeFrom(backups.backUp(order, staging.store().directory(), progress));
-      case CHECKPOINT -> result.setBytes(parts.checkpoints().take(job, progress));
+      case CHECKPOINT -> {
+        result.setBytes(parts.checkpoints().take(job, progress));
+        staging
+            .store()
+            .checkpoints()
+            .find(job.getId())
+            .ifPresent(taken -> result.setDataTime(taken.getInstant()));
+      }
       case RESERVE -> staging.reserve(job);
       case PULL -> result.setBytes(parts.copier().pull(order, staging.staging(job), progress));
       case RESTORE -> result.mergeFrom(backups.restore(order, staging.staging(job), progress));

@@ -1,11 +1,15 @@
 package dev.skein.worker.volume.round;
 
 import dev.skein.host.file.FileTree;
+import dev.skein.model.volume.CopySettings;
 import dev.skein.proto.v1.VolumeJob;
+import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeProgress;
+import dev.skein.worker.volume.job.AbandonedRoundException;
 import dev.skein.worker.volume.job.VolumeCopier;
 import dev.skein.worker.volume.standby.StandbyCopy;
+import dev.skein.worker.volume.store.CopiedVolumes;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -36,6 +40,9 @@ public record RoundMover(RoundCopier rounds, InstantSource clock) implements Vol
     requireRounds(job);
     var work = staging.resolve(WORK);
     discardIfPartlyMoved(job, staging);
+    if (CopySettings.isCopy(job)) {
+      return pullCheckpoint(order, staging, progress);
+    }
     if (RoundCopier.isCopying(job)) {
       return repeatWhileShorter(order, work, progress);
     }
@@ -45,10 +52,40 @@ public record RoundMover(RoundCopier rounds, InstantSource clock) implements Vol
     return bytes;
   }
 
+  /// Fetches another stack's checkpoint in one round, like the last round of a move.
+  private long pullCheckpoint(VolumeOrder order, Path staging, Consumer<VolumeProgress> progress)
+      throws IOException, InterruptedException {
+    var job = order.getJob();
+    var names = CopiedVolumes.sourceNames(job);
+    var asMove = order.toBuilder();
+    asMove
+        .getJobBuilder()
+        .setSourceNodeId(job.getCheckpointNodeId())
+        .setPhase(VolumeJobPhase.VOLUME_JOB_PHASE_FINISHING)
+        .setByRounds(true)
+        .clearVolumes()
+        .addAllVolumes(names);
+    var work = staging.resolve(WORK);
+    var copies = CopiedVolumes.begin(job, staging);
+    long bytes;
+    try {
+      bytes = round(asMove.build(), work, "copying data", progress);
+    } catch (AbandonedRoundException e) {
+      // A move goes on without such a round, but here no later one would bring the data.
+      var failure = new PermanentFailure(String.valueOf(e.getMessage()));
+      failure.initCause(e);
+      throw failure;
+    }
+    new StandbyCopy(work).moveInto(copies, names);
+    StandbyCopy.delete(work);
+    CopiedVolumes.rename(job, copies, staging);
+    return bytes;
+  }
+
   /// Earlier releases stored moves with rsync, and a 0.9.0 leader still orders one if the other
   /// node lacks libxxhash. The failure undoes the move.
   private static void requireRounds(VolumeJob job) throws PermanentFailure {
-    if (!job.getByRounds()) {
+    if (!job.getByRounds() && !CopySettings.isCopy(job)) {
       throw new PermanentFailure(
           "this move uses rsync, which skein no longer supports: repeat the move; a node that"
               + " still runs 0.9.0 needs libxxhash for it");

@@ -2,8 +2,10 @@ package dev.skein.worker.volume.round;
 
 import dev.skein.common.time.GoDuration;
 import dev.skein.common.time.Times;
+import dev.skein.model.volume.CopySettings;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.RoundCode;
+import dev.skein.proto.v1.VolumeCheckpoint;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeOrder;
 import dev.skein.proto.v1.VolumeRequest;
@@ -16,6 +18,7 @@ import dev.skein.worker.volume.job.StandbyLeases;
 import dev.skein.worker.volume.job.VolumeCopier;
 import dev.skein.worker.volume.standby.RoundFailure;
 import dev.skein.worker.volume.standby.RoundSender;
+import dev.skein.worker.volume.store.CopiedVolumes;
 import dev.skein.worker.volume.store.StandbyDirectories;
 import dev.skein.worker.volume.store.VolumeStaging;
 import java.io.IOException;
@@ -76,6 +79,17 @@ final class RoundServer {
   /// Serves the job's rounds. A repeated call gives the job its new settings.
   synchronized VolumeCopier.Serving offer(VolumeOrder order) throws IOException {
     var job = order.getJob();
+    if (CopySettings.isCopy(job)
+        && staging
+            .store()
+            .checkpoints()
+            .find(job.getCheckpointId())
+            .filter(VolumeCheckpoint::getGuest)
+            .isPresent()) {
+      throw new IOException(
+          "a VM's live disks can only be copied within their node: let the copy run there, or copy"
+              + " a backup");
+    }
     var port = transfers.serveRounds(this::serve);
     orders.put(job.getId(), order);
     return new VolumeCopier.Serving() {
@@ -159,6 +173,10 @@ final class RoundServer {
   private void send(Turn turn, VolumeRequest request, InputStream in, OutputStream out)
       throws IOException, InterruptedException {
     var job = turn.order.getJob();
+    if (CopySettings.isCopy(job)) {
+      sendCheckpoint(job, in, out);
+      return;
+    }
     check(job, request);
     if (StandbySettings.isStandby(job)) {
       // The target has promised before it asked, so this lease needs no manager. A move takes
@@ -179,6 +197,22 @@ final class RoundServer {
     }
     // Another job may have begun to replace the volumes.
     check(job, request);
+  }
+
+  private void sendCheckpoint(VolumeJob job, InputStream in, OutputStream out)
+      throws IOException, InterruptedException {
+    var checkpoints = staging.store().checkpoints();
+    var names = CopiedVolumes.sourceNames(job);
+    try (var kept = checkpoints.open(job.getCheckpointId());
+        var spool = checkpoints.scratch(job.getCheckpointId())) {
+      if (!kept.checkpoint().getVolumesList().containsAll(names)) {
+        throw new IOException(
+            "its checkpoint lacks one of the volumes " + String.join(", ", names));
+      }
+      new RoundSender(
+              kept.directory(), names, spool.directory().resolve("spool"), transfers::wallTime)
+          .serveSealed(in, out);
+    }
   }
 
   /// After the loss of a disk, a round must not replace the only copy with a new, empty volume.

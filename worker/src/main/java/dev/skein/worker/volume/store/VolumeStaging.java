@@ -4,6 +4,7 @@ import dev.skein.common.time.Times;
 import dev.skein.host.file.ChecksummedFile;
 import dev.skein.host.file.FileTree;
 import dev.skein.host.file.PathHandle;
+import dev.skein.model.volume.CopySettings;
 import dev.skein.model.volume.Mounts;
 import dev.skein.model.volume.StandbySettings;
 import dev.skein.proto.v1.RenameQuestion;
@@ -194,7 +195,8 @@ public final class VolumeStaging {
       return begun.get();
     }
     // A restore of some files moves them into the volume, and a checkpoint lies beside it.
-    return job.getPathsCount() > 0 || !job.getCheckpointId().isEmpty()
+    return job.getPathsCount() > 0
+            || (!job.getCheckpointId().isEmpty() && !CopySettings.isCopy(job))
         ? roots.of(job.getVolumesList())
         : roots.on(job.getDisk());
   }

@@ -1,4 +1,4 @@
-package dev.skein.manager.volume.backup;
+package dev.skein.manager.volume.remote;
 
 import dev.skein.common.time.Times;
 import dev.skein.manager.rpc.Rejection;
@@ -25,14 +25,14 @@ import java.util.List;
 /// Opens repositories through any node that has restic. Thread-safe.
 ///
 /// @param self the id of this node, which is asked first
-record RemoteRepository(VolumeQueries questions, String self) {
+public record RemoteRepository(VolumeQueries questions, String self) {
   private static final Duration PATIENCE = Duration.ofSeconds(90);
 
   /// The maximum number of nodes to try, since a directory may be missing on some nodes.
   private static final int NODES_MAX = 3;
 
   /// The ready nodes that have restic.
-  List<Node> nodes(ClusterState state) throws Rejection {
+  public List<Node> nodes(ClusterState state) throws Rejection {
     var ready =
         state.nodes().values().stream()
             .filter(NodeStates::isReady)
@@ -51,7 +51,7 @@ record RemoteRepository(VolumeQueries questions, String self) {
   /// Opens a repository, and creates it if it has no id and there is none at its URL.
   ///
   /// @return its id
-  String open(ClusterState state, Repository repository) throws Rejection, InterruptedException {
+  public String open(ClusterState state, Repository repository) throws Rejection, InterruptedException {
     // No volume has an empty name, so the answer is short.
     return ask(state, repository, List.of(""), repository.getResticId().isEmpty()).getResticId();
   }
@@ -60,7 +60,7 @@ record RemoteRepository(VolumeQueries questions, String self) {
   ///
   /// @param repository with the id that the first node has found
   /// @return false if there is no other node to ask
-  boolean requireShared(ClusterState state, Repository repository)
+  public boolean requireShared(ClusterState state, Repository repository)
       throws Rejection, InterruptedException {
     var errors = new ArrayList<String>();
     for (var node : nodes(state).stream().limit(NODES_MAX).skip(1).toList()) {
@@ -86,7 +86,7 @@ record RemoteRepository(VolumeQueries questions, String self) {
   /// repository.
   ///
   /// @param volumes empty for all
-  SnapshotList list(ClusterState state, String name, List<String> volumes)
+  public SnapshotList list(ClusterState state, String name, List<String> volumes)
       throws Rejection, InterruptedException {
     var names = BackupRepositories.names(state);
     var list = SnapshotList.newBuilder();
@@ -138,7 +138,7 @@ record RemoteRepository(VolumeQueries questions, String self) {
     return question;
   }
 
-  static boolean isDirectory(Repository repository) {
+  public static boolean isDirectory(Repository repository) {
     return RepositoryLocation.parse(repository.getSpec().getUrl())
         instanceof RepositoryLocation.Directory;
   }

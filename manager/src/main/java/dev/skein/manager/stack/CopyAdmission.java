@@ -1,6 +1,5 @@
 package dev.skein.manager.stack;
 
-import dev.skein.proto.v1.StackService;
 import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
 import dev.skein.manager.access.owner.SnapshotOwners;
@@ -37,6 +36,7 @@ import dev.skein.proto.v1.StackContent;
 import dev.skein.proto.v1.StackCopy;
 import dev.skein.proto.v1.StackRevision;
 import dev.skein.proto.v1.StackRevisionOrBuilder;
+import dev.skein.proto.v1.StackService;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
 import java.time.Duration;

@@ -1,9 +1,9 @@
 package dev.skein.manager.stack;
 
-import dev.skein.manager.volume.remote.RemoteRepository;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.copy.SourceVolume;
 import dev.skein.manager.stack.copy.SourceVolumes;
+import dev.skein.manager.volume.remote.RemoteRepository;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
 import dev.skein.model.node.NodeStates;

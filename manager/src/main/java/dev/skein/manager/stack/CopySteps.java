@@ -7,12 +7,6 @@ import dev.skein.manager.volume.plan.VolumeJobRules;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeLocator;
-/// Copies another stack's data, before a deployment changes anything. All progress is in the
-/// revision and its jobs.
-///
-/// The nodes stage all data while the stack runs. Then its services stop, and the jobs seal the
-/// volumes. One flag in the revision then commits all jobs to their switch, so that the stack gets
-/// either all of the new data or none.
 import dev.skein.proto.v1.Change;
 import dev.skein.proto.v1.CopyOrigin;
 import dev.skein.proto.v1.Stack;
@@ -29,6 +23,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
+
+/// Copies another stack's data, before a deployment changes anything. All progress is in the
+/// revision and its jobs.
+///
+/// The nodes stage all data while the stack runs. Then its services stop, and the jobs seal the
+/// volumes. One flag in the revision then commits all jobs to their switch, so that the stack gets
+/// either all of the new data or none.
 
 final class CopySteps {
   /// A node deletes a temporary checkpoint this long after the copy's time limit, if no leader has.

@@ -20,10 +20,11 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
+
 /// Keeps a copy from taking its source's traffic: removes the source's routes, published ports and
 /// networks from a deployment. What a service of the copy already has stays, so that a user can
 /// still add any of them with `skein service update`.
-import java.util.stream.Stream;
 
 public final class CopyIsolation {
   private final ClusterState state;

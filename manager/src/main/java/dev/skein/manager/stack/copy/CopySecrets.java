@@ -11,9 +11,10 @@ import dev.skein.state.Kinds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
+
 /// Gives a copy the source's generated secrets that its data needs, and warns of the other
 /// passwords that differ from those in the data.
-import java.util.regex.Pattern;
 
 public final class CopySecrets {
   private static final Pattern PASSWORD = Pattern.compile("(?i).*(PASS|PWD|SECRET|AUTH|_KEY).*");

@@ -10,12 +10,13 @@ import dev.skein.proto.v1.MountSpec;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeSnapshot;
-/// Finds the settings through which a copy would reach its source, and that it can't leave out.
 import dev.skein.state.ClusterState;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+
+/// Finds the settings through which a copy would reach its source, and that it can't leave out.
 
 public final class SharedStorage {
   private final ClusterState state;

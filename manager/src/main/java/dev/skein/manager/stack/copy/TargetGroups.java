@@ -2,7 +2,6 @@ package dev.skein.manager.stack.copy;
 
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeLocator;
-/// Groups the replicas of a deployment by the local volumes that tie them to one node.
 import dev.skein.model.service.Mode;
 import dev.skein.model.stack.SharedVolumes;
 import dev.skein.model.task.TaskStates;
@@ -15,6 +14,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
 import java.util.stream.Stream;
+
+/// Groups the replicas of a deployment by the local volumes that tie them to one node.
 
 final class TargetGroups {
   private final ClusterState state;
@@ -47,7 +48,7 @@ final class TargetGroups {
   private record Replica(List<Use> uses, String home, String lane) {
     boolean sharesVolumeWith(Replica other) {
       var isTogether =
-          home.isEmpty() || other.home.isEmpty()
+          (home.isEmpty() || other.home.isEmpty())
               ? lane.equals(other.lane)
               : home.equals(other.home);
       return isTogether

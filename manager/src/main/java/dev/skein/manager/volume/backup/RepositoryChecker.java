@@ -1,10 +1,10 @@
 package dev.skein.manager.volume.backup;
 
-import dev.skein.manager.volume.remote.RemoteRepository;
 import dev.skein.common.time.Times;
 import dev.skein.manager.leader.LeaderThread;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.rpc.UnaryResponse;
+import dev.skein.manager.volume.remote.RemoteRepository;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.RepositoryHealth;

@@ -1,6 +1,5 @@
 package dev.skein.manager.volume.backup;
 
-import dev.skein.manager.volume.remote.RemoteRepository;
 import dev.skein.manager.access.owner.SnapshotOwners;
 import dev.skein.manager.access.write.VolumeRights;
 import dev.skein.manager.admission.MutationExecutor;
@@ -13,6 +12,7 @@ import dev.skein.manager.volume.admission.OmittedMounts;
 import dev.skein.manager.volume.admission.VolumeBackupRules;
 import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.plan.VolumeJobRules;
+import dev.skein.manager.volume.remote.RemoteRepository;
 import dev.skein.manager.volume.service.VolumeFinder;
 import dev.skein.manager.volume.service.VolumeJobViews;
 import dev.skein.manager.volume.session.VolumeQueries;

@@ -51,7 +51,8 @@ public record RemoteRepository(VolumeQueries questions, String self) {
   /// Opens a repository, and creates it if it has no id and there is none at its URL.
   ///
   /// @return its id
-  public String open(ClusterState state, Repository repository) throws Rejection, InterruptedException {
+  public String open(ClusterState state, Repository repository)
+      throws Rejection, InterruptedException {
     // No volume has an empty name, so the answer is short.
     return ask(state, repository, List.of(""), repository.getResticId().isEmpty()).getResticId();
   }

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
-import dev.skein.manager.volume.remote.RemoteRepository;
 import dev.skein.manager.plan.World;
 import dev.skein.manager.volume.plan.VolumeWorld;
+import dev.skein.manager.volume.remote.RemoteRepository;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DispatcherMessage;

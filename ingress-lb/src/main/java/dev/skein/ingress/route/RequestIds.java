@@ -1,5 +1,6 @@
 package dev.skein.ingress.route;
 
+import dev.skein.model.log.RequestFilters;
 import io.netty.handler.codec.http.HttpHeaders;
 import io.netty.util.AsciiString;
 import java.security.SecureRandom;
@@ -7,13 +8,10 @@ import java.util.UUID;
 import java.util.random.RandomGenerator;
 import java.util.random.RandomGeneratorFactory;
 
-/// The IDs that tie a request's line in the request log to the application's own logs. They are
-/// unique, but no secrets. Thread-safe.
+/// The IDs that tie a request's line in the request log to the application's own logs. A client may
+/// choose its own, so they prove nothing, and can repeat. Thread-safe.
 public final class RequestIds {
   public static final AsciiString HEADER = AsciiString.cached("X-Request-Id");
-
-  private static final int LENGTH_MAX = 128;
-  private static final String PUNCTUATION = "-_.:=+/@";
 
   /// A secure generator would take a lock for each request, so it only provides the seeds.
   private static final ThreadLocal<RandomGenerator> RANDOM =
@@ -21,29 +19,15 @@ public final class RequestIds {
 
   private RequestIds() {}
 
-  /// Gives a request its ID, in place of every spelling of the header.
-  ///
-  /// @param trusted whether the peer is a trusted proxy, whose ID is kept if it is plain text
-  static String assign(HttpHeaders headers, boolean trusted) {
-    var given = trusted ? headers.get(HEADER) : null;
-    var id = given != null && isPlain(given) ? given : next();
-    remove(headers);
-    headers.add(HEADER, id);
-    return id;
-  }
-
-  static void remove(HttpHeaders headers) {
-    HeaderNames.removeIf(headers, name -> HeaderNames.areAlike(name, HEADER));
-  }
-
-  private static boolean isPlain(String id) {
-    for (int i = 0; i < id.length(); i++) {
-      char c = id.charAt(i);
-      if (c > 'z' || !(Character.isLetterOrDigit(c) || PUNCTUATION.indexOf(c) >= 0)) {
-        return false;
-      }
+  /// Returns a request's ID, and adds the header if the request has none. A client's header stays
+  /// unchanged, because some webhooks sign it.
+  static String assign(HttpHeaders headers) {
+    var id = RequestFilters.leadingId(headers.get(HEADER, ""));
+    if (id.isEmpty()) {
+      id = next();
+      headers.set(HEADER, id);
     }
-    return !id.isEmpty() && id.length() <= LENGTH_MAX;
+    return id;
   }
 
   /// A UUID of version 4, because some frameworks replace an ID of any other form.

@@ -78,9 +78,10 @@ public final class RoutedRequest<T> {
     }
   }
 
-  /// Gives a final response the request's ID, the route's headers and the authenticator's cookies.
+  /// Gives a final response the route's headers, the authenticator's cookies, and the request's ID
+  /// unless it has its own.
   public void setHeaders(HttpResponse response, boolean isOwnError) {
-    if (id != null) {
+    if (id != null && !response.headers().contains(RequestIds.HEADER)) {
       response.headers().set(RequestIds.HEADER, id);
     }
     if (rule.headers != null) {

@@ -167,7 +167,7 @@ public final class Router<T> implements AutoCloseable {
     var from = ForwardedHeaders.of(request.headers(), client, proxies);
     var visit = new RoutedRequest<>(rule, request, from, authority, path, nanos);
     if (visit.isLogged()) {
-      visit.id = RequestIds.assign(request.headers(), from.trusted());
+      visit.id = RequestIds.assign(request.headers());
     }
     return check(visit, request, client, nanos);
   }
@@ -176,9 +176,6 @@ public final class Router<T> implements AutoCloseable {
   /// servers merge with its headers.
   public void removeForgedTrailers(RoutedRequest<T> visit, HttpHeaders trailers) {
     IdentityHeaders.remove(trailers, visit.rule.identityHeaders::contains);
-    if (visit.id != null) {
-      RequestIds.remove(trailers);
-    }
     if (visit.rule.headers != null) {
       visit.rule.headers.removeReplaced(trailers);
     }

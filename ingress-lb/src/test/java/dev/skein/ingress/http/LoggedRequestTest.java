@@ -14,7 +14,6 @@ import dev.skein.ingress.Await;
 import dev.skein.ingress.TestClient;
 import dev.skein.model.route.RouteText;
 import dev.skein.proto.v1.Route;
-import dev.skein.proto.v1.RoutingConfig;
 import java.io.IOException;
 import java.net.Socket;
 import java.net.http.HttpClient;
@@ -104,31 +103,47 @@ final class LoggedRequestTest {
     var client = replicas.closing(front.client(version));
     var request = HttpRequest.newBuilder(front.uri("/")).build();
     var response = client.sendAsync(request, BodyHandlers.discarding());
-    var seen = answer("HTTP/1.1 204 No Content\r\nX-Request-Id: other\r\n\r\n");
+    var seen = answer("HTTP/1.1 204 No Content\r\n\r\n");
 
     assertThat(UUID.fromString(loggedId()).version()).isEqualTo(4);
     assertThat(ids(seen)).containsExactly(loggedId());
     assertThat(response.get().headers().allValues("X-Request-Id")).containsExactly(loggedId());
   }
 
+  /// Some webhooks sign this header.
   @ParameterizedTest
   @CsvSource({
-    "false, X-Request-Id, abc, 1, false",
-    "false, X_Request_Id, abc, 1, false",
-    "true, X-Request-Id, Root=1-abc, 1, true",
-    "true, X-Request-Id, a, 128, true",
-    "true, X-Request-Id, a, 129, false",
-    "true, X-Request-Id, a, 0, false",
-    "true, X-Request-Id, <a b>, 1, false",
-    "true, X_Request_Id, abc, 1, false"
+    "bb56a2f1-6aae-46ac, 1, 18",
+    "'{\"},\"status\":1,\\', 1, 16",
+    "a, 5000, 256",
+    "a b, 1, 1"
   })
-  void onlyATrustedProxyChoosesAnId(
-      boolean trusted, String name, String part, int times, boolean kept) throws IOException {
-    front.configure(RoutingConfig.newBuilder().addTrustedProxies(trusted ? "127.0.0.1" : "::1"));
-    get("/", name + ": " + part.repeat(times) + "\r\n");
+  void aClientsIdReachesTheReplicaUnchangedAndForgesNoField(String part, int times, int logged)
+      throws IOException {
+    var id = part.repeat(times);
+    var client = get("/", "x-request-id: " + id + "\r\n");
+
+    assertThat(ids(answer(OK))).containsExactly(id);
+    assertThat(ids(head(client))).containsExactly(loggedId());
+    assertThat(loggedId()).isEqualTo(id.substring(0, logged));
+    assertThat(line().get("status").getAsInt()).isEqualTo(200);
+  }
+
+  @Test
+  void anEmptyIdIsReplaced() throws IOException {
+    get("/", "X-Request-Id:\r\n");
 
     assertThat(ids(answer(OK))).containsExactly(loggedId());
-    assertThat(loggedId().equals(part.repeat(times))).isEqualTo(kept);
+    assertThat(UUID.fromString(loggedId()).version()).isEqualTo(4);
+  }
+
+  @Test
+  void aReplicasOwnIdReachesTheClientUnchanged() throws IOException {
+    var client = get("/", "");
+    var seen = answer("HTTP/1.1 204 No Content\r\nx-request-id: own\r\n\r\n");
+
+    assertThat(ids(head(client))).containsExactly("own");
+    assertThat(ids(seen)).containsExactly(loggedId());
   }
 
   @Test

@@ -71,9 +71,19 @@ public final class RequestFilters {
   public static String parseId(String written) {
     var id = UserText.pasted(written);
     require(
-        !id.isEmpty() && id.length() <= ID_CHARS_MAX && id.chars().allMatch(c -> c > 32 && c < 127),
+        !id.isEmpty() && id.equals(leadingId(id)),
         "a request ID has 1 to " + ID_CHARS_MAX + " visible ASCII characters");
     return id;
+  }
+
+  /// Returns the longest beginning of a text that is valid as a request ID. It may be empty.
+  public static String leadingId(String text) {
+    int max = Math.min(text.length(), ID_CHARS_MAX);
+    int end = 0;
+    while (end < max && text.charAt(end) > ' ' && text.charAt(end) <= '~') {
+      end++;
+    }
+    return text.substring(0, end);
   }
 
   /// Whether the route with this `HOST[/PATH]` can get requests with the filter's host and path.

@@ -18,9 +18,11 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 final class RequestLogTest {
@@ -32,6 +34,7 @@ final class RequestLogTest {
   private RequestLog log;
   private Instant now = Instant.parse("2027-01-10T03:00:00Z");
   private long room = Long.MAX_VALUE;
+  private Runnable diskAccess = () -> {};
 
   @BeforeEach
   void open() {
@@ -40,7 +43,15 @@ final class RequestLogTest {
   }
 
   private void restart(RequestLogLimits limits) {
-    log = new RequestLog(directory, () -> now, limits, () -> room);
+    log =
+        new RequestLog(
+            directory,
+            () -> now,
+            limits,
+            () -> {
+              diskAccess.run();
+              return room;
+            });
   }
 
   private void add(LogDestination destination, Instant time, String path) {
@@ -223,6 +234,27 @@ final class RequestLogTest {
     write("web", 1);
     assertThat(log.flush()).isTrue();
     assertThat(paths("web")).containsExactly("gap 3", "/0");
+  }
+
+  @Test
+  @Timeout(value = 120, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+  void aStalledWriteBlocksNoRequest() throws Exception {
+    restart(new RequestLogLimits(1 << 20, 1 << 20, 1 << 20, 0, LineQueue.CHUNK_BYTES, 1 << 20));
+    var stalled = new CompletableFuture<Void>();
+    var resumed = new CompletableFuture<Void>();
+    diskAccess =
+        () -> {
+          stalled.complete(null);
+          resumed.join();
+        };
+    var writer = Thread.ofPlatform().daemon().start(log::flush);
+    stalled.get();
+    IntStream.range(0, 1_000).forEach(i -> add("web", "/" + i));
+    resumed.complete(null);
+    writer.join();
+    log.flush();
+
+    assertThat(paths("web")).endsWith("/511", "gap 488");
   }
 
   @Test

@@ -27,6 +27,8 @@ final class RequestScanner {
           .thenComparingLong(LogLine::getSegment)
           .thenComparingLong(LogLine::getEndOffset);
 
+  private static final int GAP_BYTES_MAX = 256;
+
   private final SegmentReader reader;
   private final RouteIndex index;
   private final RequestFilter filter;
@@ -52,12 +54,38 @@ final class RequestScanner {
     this.until = until;
   }
 
-  /// Whether the segment may have requests of the route. False if it was deleted.
-  boolean hasRoute(Segment segment) throws IOException {
+  /// Whether the segment may have requests of the route, or their gaps. False if it was deleted.
+  boolean hasRoute(WriterLog log, Segment segment) throws IOException {
     try {
-      return index.mayMatch(segment, filter, reader);
+      return isRelevant(log, segment);
     } catch (NoSuchFileException _) {
       return false;
+    }
+  }
+
+  /// A gap names no route, so the index can't rule out a segment of the route's own service.
+  private boolean isRelevant(WriterLog log, Segment segment) throws IOException {
+    return filter.getServiceIdsList().contains(log.serviceId())
+        || index.mayMatch(segment, filter, reader);
+  }
+
+  /// Notes the gaps that reach into the period, but end in a later segment. A gap is written when
+  /// it ends, so it is that segment's first line.
+  void findLaterGaps(WriterLog log) throws IOException {
+    for (var segment : log.segments()) {
+      var gap = segment.first().isAfter(until) ? leadingGap(segment) : null;
+      if (gap != null && !gap.since().isAfter(until) && hasRoute(log, segment)) {
+        missing.dropped(gap);
+      }
+    }
+  }
+
+  private @Nullable Gap leadingGap(Segment segment) throws IOException {
+    try {
+      var lines = reader.read(segment, 0, Math.min(GAP_BYTES_MAX, segment.bytes()));
+      return lines.next() ? RequestMatcher.gap(lines) : null;
+    } catch (NoSuchFileException _) {
+      return null;
     }
   }
 
@@ -112,7 +140,7 @@ final class RequestScanner {
     }
 
     private void enter(Segment next) throws IOException {
-      segment = index.mayMatch(next, filter, reader) ? next : null;
+      segment = isRelevant(log, next) ? next : null;
       if (segment == null) {
         return;
       }
@@ -160,7 +188,7 @@ final class RequestScanner {
     var tail = new Tail(count);
     for (var part : newestFirst) {
       try {
-        if (tail.wants(part.segment.last()) && index.mayMatch(part.segment, filter, reader)) {
+        if (tail.wants(part.segment.last()) && isRelevant(part.log, part.segment)) {
           readBackward(part.log, part.segment, tail);
         }
       } catch (NoSuchFileException _) {

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.PriorityQueue;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 
 /// One search in a node's request log. It sends the matching requests in order of time, and then
@@ -43,6 +44,7 @@ public final class RequestSearch {
 
   private final RequestLogFiles files;
   private final RouteIndex index;
+  private final BooleanSupplier isDiskFull;
   private final LogOptions options;
   private final String nodeId;
   private final Output output;
@@ -59,11 +61,13 @@ public final class RequestSearch {
   RequestSearch(
       RequestLogFiles files,
       RouteIndex index,
+      BooleanSupplier isDiskFull,
       LogSubscription subscription,
       String nodeId,
       Output output) {
     this.files = files;
     this.index = index;
+    this.isDiskFull = isDiskFull;
     this.nodeId = nodeId;
     this.output = output;
     options = subscription.getOptions();
@@ -111,10 +115,18 @@ public final class RequestSearch {
         findEvictions(logs, isFull ? Times.instant(tail.getFirst().getTimestamp()) : since);
       }
     }
+    for (var log : logs) {
+      scanner.findLaterGaps(log);
+    }
     missing.report(output);
+    if (isDiskFull.getAsBoolean()) {
+      // The proxy can't even record a gap.
+      output.notice("has a full disk, so its latest requests may be missing");
+    }
     for (var log : options.hasUntil() ? List.<WriterLog>of() : logs) {
       var newest = log.segments().getLast();
-      if (sent.contains(log.id()) || (!newest.last().isBefore(since) && scanner.hasRoute(newest))) {
+      if (sent.contains(log.id())
+          || (!newest.last().isBefore(since) && scanner.hasRoute(log, newest))) {
         output.position(end(log));
       }
     }
@@ -136,7 +148,7 @@ public final class RequestSearch {
 
   private boolean hasRoute(List<WriterLog> logs) throws IOException {
     for (var log : logs) {
-      if (scanner.hasRoute(log.segments().getFirst())) {
+      if (scanner.hasRoute(log, log.segments().getFirst())) {
         return true;
       }
     }

@@ -236,6 +236,35 @@ final class RequestSearchTest {
   }
 
   @Test
+  void aGapIsReportedWithoutARequestBesideItAndToASearchThatEndsWithinIt() throws IOException {
+    long hour = 3_600_000;
+    log.append("s1", "a", 0, line(0, "before"));
+    var gap = RequestLogFormat.gap(START.plusMillis(hour), START.plusMillis(9 * hour), 7);
+    log.append("s1", "a", 9 * hour, gap);
+    log.append("other", "b", 9 * hour, gap);
+    var filter = shop().addServiceIds("s1");
+
+    var within = between(2 * hour, 3 * hour);
+    for (var options : List.of(all(), all().setTail(5), within, within.clone().setTail(5))) {
+      assertThat(search(filter, options).notices)
+          .as("%s", options)
+          .containsExactly(
+              "could not log 7 requests between 2027-01-10T04:00:00Z and 2027-01-10T12:00:00Z");
+    }
+    assertThat(search(filter, between(0, hour - 1)).notices).isEmpty();
+  }
+
+  @Test
+  void aFullDiskIsReportedBecauseTheProxyCannotRecordItsGap() throws IOException {
+    log.append("s1", "a", 0, line(0, "before"));
+    searcher = new RequestSearcher(log.files(), () -> true);
+
+    var result = search(shop(), all());
+    assertThat(result.ids).containsExactly("before");
+    assertThat(result.notices).singleElement().asString().contains("has a full disk");
+  }
+
+  @Test
   void aFollowerGetsEachLineOnceAcrossSegmentsAndWriters() throws Exception {
     var second = line(1, "second");
     var segment = log.append("s1", "a", 0, line(1, "first") + second.substring(0, 50));

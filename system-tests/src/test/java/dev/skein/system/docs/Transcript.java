@@ -12,11 +12,11 @@ import java.util.stream.Collectors;
 /// A command of a manual's page, with the output that the page shows for it.
 ///
 /// @param line the command's line in the page, from 1
-/// @param machine the name in its prompt
+/// @param machine the name in its prompt `NAME#`, or `$`
 /// @param shown the output's lines, where `…` stands for any text
 public record Transcript(int line, String machine, String command, List<String> shown) {
 
-  private static final Pattern PROMPT = Pattern.compile("(\\w+)# (.+)");
+  private static final Pattern PROMPT = Pattern.compile("(\\w+#|\\$) (.+)");
   private static final String FENCE = "```";
 
   /// The commands of a page. All its code blocks must be of the kind `console`, so that no command
@@ -61,7 +61,8 @@ public record Transcript(int line, String machine, String command, List<String> 
       while (next < to && !PROMPT.matcher(page.get(next)).matches()) {
         next++;
       }
-      found.add(new Transcript(line, prompt.group(1), command, page.subList(output, next)));
+      var machine = prompt.group(1).replace("#", "");
+      found.add(new Transcript(line, machine, command, page.subList(output, next)));
     }
     return found;
   }
@@ -94,6 +95,6 @@ public record Transcript(int line, String machine, String command, List<String> 
 
   @Override
   public String toString() {
-    return "line %d: %s# %s".formatted(line, machine, command);
+    return "line %d: %s %s".formatted(line, machine.equals("$") ? "$" : machine + "#", command);
   }
 }

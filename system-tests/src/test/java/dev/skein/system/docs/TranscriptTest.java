@@ -19,6 +19,14 @@ class TranscriptTest {
   }
 
   @Test
+  void theRecipesHaveNoCodeThatTheirTestWouldOverlook() throws IOException {
+    for (var name : List.of("upgrade", "pitr", "password", "table")) {
+      var page = Checkout.root().resolve("docs/guides/postgres-" + name + ".md");
+      assertThat(Transcript.read(page)).isNotEmpty().allMatch(step -> step.machine().equals("$"));
+    }
+  }
+
+  @Test
   void aCommandGoesOnAfterABackslashAndThroughAHereDocument() {
     assertThat(
             of(

@@ -34,19 +34,29 @@ abstract class PipelineStory extends ContainerLabStory {
     var expressions = new HashMap<>(SECRETS);
     expressions.put("github.event.ref", ref);
     var run = new WorkflowRun(file, expressions, checkout, scratch);
-    run.environment.putAll(
-        Map.of(
-            // The lab's API port is in a network of its own. The token lowers the socket's rights.
-            "SKEIN_HOST", "unix://" + lab.node("m1").socket(),
-            "SKEIN_NO_BUILD", "1",
-            "SKEIN_BUILDER", "buildah",
-            "CONTAINERS_STORAGE_CONF", scratch + "/storage.conf",
-            "XDG_CACHE_HOME", scratch + "/cache",
-            "PRODUCTION_DOMAIN", "shop.test",
-            "PREVIEW_DOMAIN", "preview.test"));
+    run.environment.putAll(runnerVariables());
     run.run("Install the client").ok();
     run.run("Name the preview").ok();
     return run;
+  }
+
+  private static GitLabRun beginOnGitLab(String branch) throws Exception {
+    var run = new GitLabRun(branch, checkout);
+    run.environment.putAll(runnerVariables());
+    SECRETS.forEach((name, value) -> run.environment.put(name.replaceFirst(".*\\.", ""), value));
+    return run;
+  }
+
+  private static Map<String, String> runnerVariables() {
+    return Map.of(
+        // The lab's API port is in a network of its own. The token lowers the socket's rights.
+        "SKEIN_HOST", "unix://" + lab.node("m1").socket(),
+        "SKEIN_NO_BUILD", "1",
+        "SKEIN_BUILDER", "buildah",
+        "CONTAINERS_STORAGE_CONF", scratch + "/storage.conf",
+        "XDG_CACHE_HOME", scratch + "/cache",
+        "PRODUCTION_DOMAIN", "shop.test",
+        "PREVIEW_DOMAIN", "preview.test");
   }
 
   private static void writeProject() throws Exception {
@@ -177,5 +187,29 @@ abstract class PipelineStory extends ContainerLabStory {
     line.addAll(List.of("-c", "user.name=Ada", "-c", "user.email=ada@example.com"));
     line.addAll(List.of(arguments));
     return Command.run(line, Map.of()).ok().out().strip();
+  }
+
+  @Test
+  @Order(5)
+  void theJobsForGitLabDeployProductionAndAPreviewAndRemoveThePreview() throws Exception {
+    var main = beginOnGitLab("main");
+    main.environment.put("PRODUCTION_DOMAIN", "gitlab.test");
+    assertThat(main.run("production").ok().out()).contains("https://gitlab.test");
+
+    var branch = beginOnGitLab(BRANCH);
+    // Only protected branches get this variable.
+    branch.environment.remove("SKEIN_PRODUCTION_TOKEN");
+    assertThat(branch.run("production").failed().err()).contains("SKEIN_PRODUCTION_TOKEN");
+    var stack = begin("github.yml", BRANCH).environment.get("PREVIEW_STACK");
+    assertThat(branch.run("preview").ok().out()).contains("https://" + stack + ".preview.test");
+    assertThat(skein("volume ls --cluster -q")).contains(stack + "_data");
+
+    branch.run("remove-preview").ok();
+    assertThat(skein("stack ls -q")).contains("shop").doesNotContain(stack);
+    assertThat(skein("volume ls --cluster -q")).contains("shop_data").doesNotContain(stack);
+    branch.run("remove-preview").ok();
+
+    branch.environment.put("SKEIN_CLIENT_SHA256", "0".repeat(64));
+    assertThat(branch.run("preview").failed().out()).contains("FAILED");
   }
 }

@@ -112,15 +112,17 @@ public final class PrivateRegistry implements AutoCloseable {
     var digests = new ArrayList<String>();
     var packed = new ArrayList<Map<String, Object>>();
     for (var layer : layers) {
-      var bytes = Files.readAllBytes(layer);
-      digests.add(digest(bytes));
-      packed.add(blob(name, "application/vnd.oci.image.layer.v1.tar", bytes));
+      var stored = blob(name, "application/vnd.oci.image.layer.v1.tar", Files.readAllBytes(layer));
+      digests.add(String.valueOf(stored.get("digest")));
+      packed.add(stored);
     }
     var image = new LinkedHashMap<String, Object>();
     image.put("architecture", System.getProperty("os.arch").equals("aarch64") ? "arm64" : "amd64");
     image.put("os", "linux");
     image.put("config", config);
     image.put("rootfs", Map.of("type", "layers", "diff_ids", digests));
+    // Buildah needs an entry for each layer of a base image.
+    image.put("history", layers.stream().map(_ -> Map.of("created_by", "test")).toList());
     var described =
         blob(
             name,
@@ -154,8 +156,10 @@ public final class PrivateRegistry implements AutoCloseable {
             .headers()
             .firstValue("Location")
             .orElseThrow();
-    send(request(upload + "&digest=" + digest(bytes)).PUT(BodyPublishers.ofByteArray(bytes)));
-    return descriptor(type, bytes);
+    var descriptor = descriptor(type, bytes);
+    var target = upload + "&digest=" + descriptor.get("digest");
+    send(request(target).PUT(BodyPublishers.ofByteArray(bytes)));
+    return descriptor;
   }
 
   private static Map<String, Object> descriptor(String type, byte[] bytes) {

@@ -14,7 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/// Runs the commands of `docs/guides/NAME.md` in a copy of `examples/NAME`, as a reader does.
+/// Runs the commands of a guide in a copy of the example of the same name, as a reader does.
 final class GuideRun {
   private final String name;
   private final List<String> page;

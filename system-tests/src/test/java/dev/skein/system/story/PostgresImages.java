@@ -42,7 +42,8 @@ final class PostgresImages {
         Checkout.root().resolve("system-tests/src/test/resources/postgres").resolve(ENTRYPOINT),
         Files.createDirectories(files.resolve("usr/local/bin")).resolve(ENTRYPOINT),
         StandardCopyOption.COPY_ATTRIBUTES);
-    Files.setAttribute(Files.createDirectories(files.resolve("run/postgresql")), "unix:mode", 01777);
+    Files.setAttribute(
+        Files.createDirectories(files.resolve("run/postgresql")), "unix:mode", 01777);
     return Layers.pack(files);
   }
 

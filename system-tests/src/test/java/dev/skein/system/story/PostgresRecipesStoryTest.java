@@ -152,7 +152,7 @@ final class PostgresRecipesStoryTest {
       assertThat(lastLogin()).isEqualTo("shop");
 
       // The new tasks get a password that doesn't work.
-      guide.run("sed 's/@db/wrong@db/' rotate-password | sh").failed();
+      guide.run("sed 's/@db/-wrong@db/' rotate-password | sh").failed();
       load.awaitMore(50, Await.SOON);
       guide.follow("Rotating");
       load.awaitMore(50, Await.SOON);

@@ -119,8 +119,9 @@ public record NodeRequirements(
         PullPolicy.isNever(task)
             || task.getContainerSpec().getMountsList().stream()
                 .anyMatch(mount -> !Mounts.tmpfsOwner(mount).isEmpty());
-    return Math.max(
-        FeatureLevels.needs(revision), hasNewValue ? Feature.FEATURE_SAFE_DEFAULTS_VALUE : 0);
+    // A node runs the task without knowing its commit.
+    var needed = FeatureLevels.needs(revision.toBuilder().clearCommit().build());
+    return Math.max(needed, hasNewValue ? Feature.FEATURE_SAFE_DEFAULTS_VALUE : 0);
   }
 
   /// What the task template and the workload of a service's present spec ask for.

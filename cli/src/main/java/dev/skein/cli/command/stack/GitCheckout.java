@@ -63,10 +63,21 @@ record GitCheckout(Path directory, Map<String, String> environment, Duration lim
     for (var input : inputs) {
       var real = Files.exists(input) ? input.toRealPath() : project;
       if (root != null && real.startsWith(root) && !real.startsWith(project)) {
-        paths.add(project.relativize(real).toString());
+        paths.add(project.relativize(submoduleOrSelf(root, real)).toString());
       }
     }
     return paths;
+  }
+
+  /// `git status` reports nothing for a path inside a submodule, only for the submodule itself.
+  private static Path submoduleOrSelf(Path root, Path input) {
+    var outermost = input;
+    for (var path = input; path != null && !path.equals(root); path = path.getParent()) {
+      if (Files.exists(path.resolve(".git"))) {
+        outermost = path;
+      }
+    }
+    return outermost;
   }
 
   private Subprocess.Result run(Path git, List<String> arguments)

@@ -80,6 +80,21 @@ class GitCheckoutTest {
   }
 
   @Test
+  void aChangedBuildContextInsideASubmoduleMakesItDirty() throws Exception {
+    var context = Files.createDirectories(repository.resolve("lib/api"));
+    Files.writeString(context.resolve("app"), "1");
+    git("-C", "lib", "init");
+    git("-C", "lib", "add", ".");
+    git("-C", "lib", "commit", "-m", "Add the API");
+    var commit = commitAll();
+    assertThat(read(project, context)).isEqualTo(commit);
+
+    Files.writeString(context.resolve("app"), "2");
+
+    assertThat(read(project, context).getDirty()).isTrue();
+  }
+
+  @Test
   void theIndexIsNotWritten() throws Exception {
     var commit = commitAll();
     var index = Files.readAllBytes(repository.resolve(".git/index"));

@@ -11,6 +11,7 @@ import dev.skein.manager.plan.schedule.WaitReasons;
 import dev.skein.manager.query.ExecTarget;
 import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.service.admission.ManualRunRules;
 import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServiceExceptions;
 import dev.skein.manager.service.state.Slot;
@@ -95,12 +96,11 @@ public final class StackRuns {
           "stack %s has no service %s: name the Compose file of an undeployed one with -c",
           project.getName(), name);
     }
-    if (spec.getSchedule().getScheduledOnly()) {
-      throw Rejection.precondition(
-          "job %s runs only on its schedule: to allow this run, remove \"manual: false\" from its"
-              + " triggers",
-          name);
-    }
+    var defined =
+        project.hasContent()
+            ? project.getContent().getServicesList()
+            : ManualRunRules.findDefined(state, spec);
+    ManualRunRules.check(spec, request.getNoDeps() ? List.of() : defined);
     var id = ids.next();
     var host = ServiceDeployStep.registry(spec);
     var logins = new HashMap<>(stack.getRegistryAuthsMap());

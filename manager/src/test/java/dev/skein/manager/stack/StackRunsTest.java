@@ -1,5 +1,7 @@
 package dev.skein.manager.stack;
 
+import static dev.skein.proto.v1.DependencyCondition.DEPENDENCY_CONDITION_COMPLETED;
+import static dev.skein.proto.v1.DependencyCondition.DEPENDENCY_CONDITION_STARTED;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -15,13 +17,17 @@ import dev.skein.proto.v1.RemoveNodeRequest;
 import dev.skein.proto.v1.RenewRunRequest;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.TaskState;
+import dev.skein.proto.v1.UpdateServiceRequest;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.state.ChangeSets;
 import org.junit.jupiter.api.Test;
 
 final class StackRunsTest extends StackWorld {
   private String run(String name) throws Rejection {
-    var request = CreateRunRequest.newBuilder().setProject(file).setService(name).build();
+    return run(CreateRunRequest.newBuilder().setProject(file).setService(name).build());
+  }
+
+  private String run(CreateRunRequest request) throws Rejection {
     var admin = Principal.newBuilder().setRole(UserRole.USER_ROLE_ADMIN).build();
     var admitted = StackRuns.create(world.state(), admin, request, ids, world.now());
     admitted.changes().forEach(world::change);
@@ -109,6 +115,61 @@ final class StackRunsTest extends StackWorld {
     spec("task").getModeBuilder().getReplicatedJobBuilder();
     spec("task").getScheduleBuilder().setExpression("@daily").setScheduledOnly(true);
     assertThatThrownBy(() -> run("task")).hasMessageContaining("runs only on its schedule");
+  }
+
+  private void schedule(String name, String expression) {
+    job(name);
+    spec(name).getScheduleBuilder().setExpression(expression);
+  }
+
+  /// As `service update --force` and the dashboard's *Run now*.
+  private void force(String name) throws Rejection {
+    var spec = service(name).getSpec().toBuilder();
+    spec.getTaskTemplateBuilder().setForceUpdate(spec.getTaskTemplate().getForceUpdate() + 1);
+    var request = UpdateServiceRequest.newBuilder().setRef(name).setSpec(spec).build();
+    admit(new Mutation.UpdateService(request, world.now()));
+  }
+
+  @Test
+  void aForcedUpdateRespectsTheScheduleToo() throws Rejection {
+    schedule("bill", "@monthly");
+    spec("bill").getScheduleBuilder().setScheduledOnly(true);
+    deployed();
+    assertThatThrownBy(() -> force("bill")).hasMessageContaining("runs only on its schedule");
+  }
+
+  @Test
+  void aJobDoesNotRunWithoutTheJobsThatItRequires() throws Rejection {
+    schedule("backup", "@manual");
+    schedule("wipe", "@manual");
+    schedule("report", "@manual");
+    depend("wipe", "backup", DEPENDENCY_CONDITION_COMPLETED);
+    depend("report", "backup", DEPENDENCY_CONDITION_COMPLETED).setOptional(true);
+    depend("report", "web", DEPENDENCY_CONDITION_STARTED);
+    deployed();
+    var asDeployed = CreateRunRequest.newBuilder().setService("wipe");
+    asDeployed.getProjectBuilder().setName("shop");
+
+    var advice = "job wipe needs a run of backup first: use \"skein stack run\"";
+    assertThatThrownBy(() -> force("wipe")).hasMessageContaining(advice);
+    assertThatThrownBy(() -> run("wipe")).hasMessageContaining(advice);
+    assertThatThrownBy(() -> run(asDeployed.build())).hasMessageContaining(advice);
+    assertThat(world.running(run(asDeployed.setNoDeps(true).build()))).hasSize(1);
+    force("report");
+    assertThat(service("report").getJobStatus().getWaiting()).isFalse();
+  }
+
+  @Test
+  void aRollbackAfterAForcedRunStartsNoOther() throws Rejection {
+    schedule("seed", "@manual");
+    deployed();
+    force("seed");
+    var run = service("seed").getJobStatus().getJobIteration();
+
+    var request = UpdateServiceRequest.newBuilder().setRef("seed").setRollback(true).build();
+    admit(new Mutation.UpdateService(request, world.now()));
+
+    assertThat(service("seed").getJobStatus().getJobIteration()).isEqualTo(run);
   }
 
   @Test

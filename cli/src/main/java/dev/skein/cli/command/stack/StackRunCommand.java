@@ -143,6 +143,9 @@ final class StackRunCommand {
       var names = runs.stream().map(CreateRunRequest.Builder::getService).toList();
       var project = project(context, arguments, client, binds, conversion, target.stack(), names);
       runs.forEach(each -> each.setProject(project));
+    } else {
+      // The leader refuses a job whose prerequisites nobody takes care of.
+      runs.forEach(each -> each.setNoDeps(true));
     }
     context.interrupts().arm();
     for (var i = 0; i < jobs.size(); i++) {

@@ -170,6 +170,7 @@ public final class ServiceAdmission {
     checkUnchangeable(service.getSpec(), spec);
     if (!request.getRollback()) {
       checkRuntime(service.getSpec(), spec);
+      ManualRunRules.checkUpdate(state, service.getSpec(), spec);
       UnsupportedSettings.check(state, service.getSpec(), spec);
       VmImageRules.check(state, service.getSpec(), spec, warnings);
     } else {
@@ -453,7 +454,14 @@ public final class ServiceAdmission {
 
   private static Service rolledBack(
       ClusterState state, Service service, ServiceSpec spec, Instant now) {
-    var rolledBack = replaced(service, spec, now);
+    var restored = spec.toBuilder();
+    if (spec.hasSchedule()) {
+      // Going back to the earlier counter would force another run.
+      restored
+          .getTaskTemplateBuilder()
+          .setForceUpdate(service.getSpec().getTaskTemplate().getForceUpdate());
+    }
+    var rolledBack = replaced(service, restored.build(), now);
     rolledBack.clearPreviousSpec().clearPreviousSpecVersion();
     ServiceCommits.restorePrevious(rolledBack);
     if (JobRuns.isJob(service)) {

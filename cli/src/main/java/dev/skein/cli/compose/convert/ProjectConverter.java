@@ -7,6 +7,7 @@ import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.stack.ComposeOnlyFields;
 import dev.skein.model.task.SecretVariables;
+import dev.skein.model.volume.DataMount;
 import dev.skein.proto.v1.BindReport;
 import dev.skein.proto.v1.Dependency;
 import dev.skein.proto.v1.DependencyCondition;
@@ -18,6 +19,7 @@ import dev.skein.proto.v1.ServiceMode;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.StackContent;
 import dev.skein.proto.v1.StackService;
+import dev.skein.proto.v1.TaskSpec;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -222,6 +224,9 @@ final class ProjectConverter {
             .setHealthcheck(Healthcheck.newBuilder().addTest("NONE"))
             .setIpcShareable(service.getTaskTemplate().getContainerSpec().getIpcShareable());
     links.setOwners(hook, container);
+    if (!own.has("entrypoint") && !String.join("", container.getCommandList()).isEmpty()) {
+      refuseSecondWriter(own, task.build(), service.getTaskTemplate());
+    }
     SecretVariables.removeOverridden(
         container, ContainerOptionTypes.environment(own.get("environment")));
     var written = converted.getLabelsOrDefault(ConvertedStack.IMAGE_LABEL, "");
@@ -240,5 +245,21 @@ final class ProjectConverter {
         .setMode(mode)
         .putAllShippedFrom(converted.getShippedFromMap())
         .build();
+  }
+
+  /// A step runs beside the service's old tasks, and an inherited entrypoint may ignore the step's
+  /// command and start the server.
+  private static void refuseSecondWriter(ComposeKey step, TaskSpec task, TaskSpec ofService) {
+    var written = DataMount.written(ofService).stream().map(it -> it.spec().getSource()).toList();
+    DataMount.written(task).stream()
+        .map(DataMount::spec)
+        .filter(mount -> written.contains(mount.getSource()))
+        .findFirst()
+        .ifPresent(mount ->
+            step.error(
+                ("would inherit the service's entrypoint, which could start a second server on %s:"
+                        + " give the step `entrypoint: !reset null` to use its image's, or write"
+                        + " the entrypoint that it needs")
+                    .formatted(mount.getTarget())));
   }
 }

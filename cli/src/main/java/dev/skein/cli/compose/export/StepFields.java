@@ -41,7 +41,8 @@ final class StepFields {
     own.forEach((key, value) -> {
       var before = inherited.get(key);
       var added = before == null ? value : added(key, before, value);
-      if (!value.equals(before)) {
+      // A step that shares the service's data may not inherit its entrypoint.
+      if (!value.equals(before) || key.equals("entrypoint")) {
         step.json().add(key, added);
       }
       if (value.equals(before) || value.isJsonPrimitive() || !added.equals(value)) {

@@ -92,7 +92,7 @@ class ComposeKeysTest {
           links: ["b:other"]
           depends_on: {c: {condition: service_healthy, restart: true, required: false}}
           pre_start:
-            - {command: a, image: i, user: u, privileged: true, working_dir: /w, environment: {B: c}, per_replica: true}
+            - {entrypoint: a, image: i, user: u, privileged: true, working_dir: /w, environment: {B: c}, per_replica: true}
           mac_address: "02:00:00:00:00:01"
           networks:
             own:

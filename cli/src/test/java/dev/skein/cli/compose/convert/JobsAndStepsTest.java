@@ -186,6 +186,38 @@ class JobsAndStepsTest {
         .containsExactly("shared[shop-db]", "shop_default[db]");
   }
 
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          data:/data     | command: migrate                        | true
+          /srv/db:/data  | image: b, command: chown                | true
+          data:/data     | command: migrate, entrypoint: [serve]   | false
+          data:/data     | command: migrate, entrypoint: []        | false
+          data:/data     | command: chown, entrypoint: !reset null | false
+          data:/data     | command: check, volumes: [data:/data:ro] | false
+          data:/data:ro  | command: chown, volumes: [data:/data]   | false
+          /anonymous     | command: migrate                        | false
+          """)
+  void aStepMustChooseAnEntrypointThatCouldBeASecondWriter(
+      String mount, String step, boolean isRefused) throws IOException {
+    var file =
+        """
+        services: {db: {image: a, entrypoint: [serve], volumes: ["%s"], pre_start: [{%s}]}}
+        volumes: {data: }
+        """
+            .formatted(mount, step);
+    if (isRefused) {
+      assertThat(errors(file))
+          .singleElement()
+          .asString()
+          .contains("services.db.pre_start[0]", "/data", "entrypoint: !reset null");
+    } else {
+      assertThat(convert(file).errors()).isEmpty();
+    }
+  }
+
   @Test
   void aStepIsMergedOverItsServiceLikeAnOverrideFile() throws IOException {
     Files.writeString(directory.resolve("step.env"), "C=3");

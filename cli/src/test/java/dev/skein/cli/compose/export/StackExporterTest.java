@@ -189,6 +189,12 @@ class StackExporterTest {
                   - {command: a, volumes: [data:/data, own:/own], mem_limit: 2g, umask: 077}
                   - {image: b:1, entrypoint: !reset null, environment: {A: !reset null}, network_mode: host}
                   - {command: c, user: !reset null, networks: [inner], environment: {C: $$x}}
+              db:
+                image: db:1
+                restart: always
+                entrypoint: [wrap]
+                volumes: [own:/own]
+                pre_start: [{command: a, entrypoint: [wrap]}]
               cron: {image: a:1, restart: on-failure, x-skein: {schedule: "@daily"}}
             jobs:
               dump: {image: a:1, cpus: 0.5, depends_on: [web], triggers: {manual: true}}

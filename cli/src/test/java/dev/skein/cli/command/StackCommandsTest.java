@@ -164,9 +164,12 @@ class StackCommandsTest {
         "[{\"Spec\": {\"TaskTemplate\": {\"ContainerSpec\": {\"Image\": \"team/app:1\"}}}}]");
     skein.on("GET /skein/v1/images", "{}").on("GET /nodes", "[]");
 
+    skein.on("GET /skein/v1/stacks", "{\"Stacks\": [{\"Name\": \"live\", \"CopyOf\": \"first\"}]}");
+
     var result = stack("deploy", "--dry-run", "--build", "--data-from", "live");
 
-    assertThat(result.err()).contains("builds shop-team-app:1 instead of team/app:1");
+    assertThat(result.err())
+        .contains("builds shop-team-app:1 instead of team/app:1, which stack live or first uses");
     assertThat(skein.body(DEPLOY)).contains("shop-team-app:1@").doesNotContain("team/app");
   }
 

@@ -21,24 +21,28 @@ import dev.skein.manager.stack.copy.VolumeMatcher;
 import dev.skein.manager.stack.state.StackCopies;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.model.access.Principals;
 import dev.skein.model.stack.SharedVolumes;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.CopiedVolume;
 import dev.skein.proto.v1.CopyOrigin;
 import dev.skein.proto.v1.CopyPlan;
-import dev.skein.proto.v1.DataFrom;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.Principal;
+import dev.skein.proto.v1.Route;
+import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.Stack;
 import dev.skein.proto.v1.StackContent;
 import dev.skein.proto.v1.StackCopy;
 import dev.skein.proto.v1.StackRevision;
 import dev.skein.proto.v1.StackRevisionOrBuilder;
 import dev.skein.proto.v1.StackService;
+import dev.skein.proto.v1.StoredVolume;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import dev.skein.state.Tenant;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -95,7 +99,7 @@ final class CopyAdmission {
     if (asked.hasDataFrom()) {
       check(state, asked, principal);
     }
-    requireNoOtherCopy(asked);
+    CopyGuards.requireNoOtherCopy(state, stack, asked.hasDataFrom());
     var changed = asked.toBuilder();
     if (asked.hasDataFrom() && asked.getContent().getServicesCount() == 0) {
       addCurrentRevision(changed, now);
@@ -107,8 +111,9 @@ final class CopyAdmission {
       notes.addAll(isolation.notes());
     }
     if (asked.hasDataFrom()) {
-      changed.setContent(
-          match(asked.getDataFrom(), changed.getContent(), changed.hasExpiresAfter()));
+      changed.setContent(match(changed.build()));
+    } else if (stack.hasCopyOf()) {
+      CopyGuards.requireSeparate(state, stack, deployed(changed.build()));
     }
     this.request = changed.build();
   }
@@ -132,8 +137,6 @@ final class CopyAdmission {
           "stack %s can't be a copy of itself: name the stack that gets the copy, or restore its"
               + " volumes with \"skein volume restore\"",
           request.getName());
-    } else if (request.getOnlyCount() > 0) {
-      throw Rejection.invalid("--data-from deploys the whole stack: name no services");
     } else if (request.hasCheckpointKeep() || request.getRollbackOnFailure()) {
       throw Rejection.invalid(
           "--data-from does not go with --checkpoint or --rollback-on-failure: the data that it"
@@ -144,21 +147,7 @@ final class CopyAdmission {
               + " %1$s@0s",
           SpecDiff.shortened(from.getStack(), 100));
     }
-  }
-
-  /// A deployment that took over would start on empty volumes, or with the wrong secrets.
-  private void requireNoOtherCopy(DeployStackRequest asked) throws Rejection {
-    if (stack.getRevisionsCount() == 0 || !StackCopies.isCopying(Stacks.latest(stack))) {
-      return;
-    }
-    var copy = Stacks.latest(stack).getCopy();
-    var isNew = Stacks.members(state, Kinds.SERVICE, keys.target()).isEmpty();
-    if (copy.getSwitching() || (isNew && !asked.hasDataFrom())) {
-      throw Rejection.precondition(
-          "stack %1$s is getting the data of stack %2$s: wait, or end that with \"skein stack rm"
-              + " %1$s\"",
-          keys.target(), copy.getFrom().getStack());
-    }
+    CopyGuards.requireNotSwapped(state, from.getStack(), request.getName());
   }
 
   /// The stack's networks, secrets and configs stay without being named. Generated secrets are
@@ -192,21 +181,29 @@ final class CopyAdmission {
     }
   }
 
+  /// The specs of the services that a request deploys.
+  private static List<ServiceSpec> deployed(DeployStackRequest request) {
+    return request.getContent().getServicesList().stream()
+        .map(each -> each.getSpec().toBuilder().putLabels(Stacks.LABEL, request.getName()).build())
+        .filter(it -> request.getOnlyCount() == 0 || request.getOnlyList().contains(it.getName()))
+        .toList();
+  }
+
   /// Pairs the volumes, and returns the content with the secrets that their data needs.
-  private StackContent match(DataFrom from, StackContent content, boolean expires)
-      throws Rejection {
-    var specs =
-        content.getServicesList().stream()
-            .map(each -> each.getSpec().toBuilder().putLabels(Stacks.LABEL, keys.target()).build())
-            .toList();
+  private StackContent match(DeployStackRequest asked) throws Rejection {
+    var from = asked.getDataFrom();
+    var specs = deployed(asked);
     var snapshots =
         SourceVolumes.ofSource(state, keys, facts.snapshots()).stream()
             .filter(snapshot -> SnapshotOwners.mayRead(state, principal, snapshot))
             .toList();
     var problems = new StackErrors();
-    var shared = new SharedStorage(state, keys, snapshots);
-    for (var spec : specs) {
-      shared.conflicts(spec).forEach(each -> problems.add("service " + spec.getName(), each));
+    asked.getOnlyList().stream()
+        .filter(name -> specs.stream().noneMatch(spec -> spec.getName().equals(name)))
+        .forEach(name -> problems.add("service " + name, "the file has no such service"));
+    SharedStorage.report(state, keys, snapshots, specs, true, problems::add);
+    if (asked.hasExpiresAfter()) {
+      SharedStorage.reportUnknown(state, keys, specs, problems::add);
     }
     problems.throwAny();
     var sources =
@@ -214,13 +211,14 @@ final class CopyAdmission {
             ? SourceVolumes.backedUp(state, keys.source(), snapshots)
             : SourceVolumes.live(state, keys.source());
     var found = new VolumeMatcher(state, keys, specs, sources);
-    requireAny(from, sources, found);
+    requireAny(asked, sources, found);
     checkRights(found);
-    if (expires) {
+    if (asked.hasExpiresAfter()) {
       requireRemovable(found);
+      requireNoOwnData(asked, found);
     }
     var secrets = new CopySecrets(state, keys, found.mounting());
-    var withSecrets = secrets.apply(content);
+    var withSecrets = secrets.apply(asked.getContent());
     notes.addAll(found.notes());
     notes.addAll(secrets.notes());
     plan.addAllSecrets(secrets.copied());
@@ -236,8 +234,9 @@ final class CopyAdmission {
     return withSecrets;
   }
 
-  private void requireAny(DataFrom from, List<SourceVolume> sources, VolumeMatcher found)
+  private void requireAny(DeployStackRequest asked, List<SourceVolume> sources, VolumeMatcher found)
       throws Rejection {
+    var from = asked.getDataFrom();
     if (sources.isEmpty()) {
       throw Rejection.notFound(
           "stack %s has no %s to copy: see \"skein volume %s\"",
@@ -246,9 +245,11 @@ final class CopyAdmission {
           from.hasTime() ? "snapshots" : "ls --cluster");
     } else if (found.copied().isEmpty()) {
       throw Rejection.precondition(
-          "no volume of stack %s matches one of stack %s, which has %s: give them the same keys"
+          "no volume of %s matches one of stack %s, which has %s: give them the same keys"
               + " under \"volumes:\"",
-          keys.target(),
+          asked.getOnlyCount() == 0
+              ? "stack " + keys.target()
+              : UserText.some(asked.getOnlyList(), NAMES_SHOWN),
           keys.source(),
           UserText.some(sources.stream().map(SourceVolume::name).distinct().toList(), NAMES_SHOWN));
     }
@@ -268,6 +269,29 @@ final class CopyAdmission {
                 + " \"external:\" from it",
             name);
       }
+    }
+  }
+
+  /// A copy's expiry deletes all of the stack's volumes, also those that it has not filled.
+  private void requireNoOwnData(DeployStackRequest asked, VolumeMatcher found) throws Rejection {
+    if (asked.getExpireVolumes() || stack.getExpiry().getVolumes()) {
+      return;
+    }
+    var tenant = new Tenant(Principals.LEADER, state);
+    var own =
+        facts.inventories().byNode().values().stream()
+            .flatMap(inventory -> inventory.getVolumesList().stream())
+            .map(StoredVolume::getName)
+            .filter(name -> name.startsWith(keys.target() + "_") && !found.filled().contains(name))
+            .filter(name ->
+                tenant.owners(name, tenant.knownStacks()).stream().allMatch(keys.target()::equals))
+            .distinct()
+            .toList();
+    if (!own.isEmpty()) {
+      throw Rejection.precondition(
+          "volume %s already exists, and would be deleted when the copy expires: choose another"
+              + " name for the stack, or allow that with --expire-volumes",
+          UserText.some(own, NAMES_SHOWN));
     }
   }
 
@@ -319,9 +343,6 @@ final class CopyAdmission {
       revision.setTimeout(Times.proto(COPY_TIME));
       copy.setExtendsTimeout(true);
     }
-    if (stack.getRevisionsCount() > 0 && StackCopies.isCopying(Stacks.latest(stack))) {
-      copy.addAllStopped(Stacks.latest(stack).getCopy().getStoppedList());
-    }
   }
 
   /// Adds the copy's jobs to the revision, and its plan, warnings and losses to the response.
@@ -357,12 +378,13 @@ final class CopyAdmission {
           Losses.of(
               LossType.LOSS_TYPE_DATA,
               keys.target(),
-              "stack %s stops, and the data of stack %s replaces that in volume %s. The present"
+              "stack %s%s stops, and the data of stack %s replaces that in volume %s. The present"
                   + " data is kept as a retained copy %s",
               keys.target(),
+              describeSite(),
               keys.source(),
               UserText.some(replaced, NAMES_SHOWN),
-              request.hasExpiresAfter()
+              request.hasExpiresAfter() && stack.hasCopyOf()
                   ? "until the stack expires, for at most %d days"
                       .formatted(VolumeJobs.KEEP_REPLACED.toDays())
                   : "for %d days".formatted(VolumeJobs.KEEP_REPLACED.toDays()));
@@ -372,6 +394,19 @@ final class CopyAdmission {
       answer.addWarnings(
           "service %s is not deployed, so it stops and stays stopped".formatted(name));
     }
+  }
+
+  /// Helps a user to see that the target of a first copy is production.
+  private String describeSite() {
+    var hosts =
+        Stacks.members(state, Kinds.SERVICE, keys.target()).values().stream()
+            .flatMap(service -> service.getSpec().getRoutesList().stream())
+            .map(Route::getHost)
+            .distinct()
+            .toList();
+    return stack.hasCopyOf() || hosts.isEmpty()
+        ? ""
+        : ", which is not a copy and serves %s,".formatted(UserText.some(hosts, NAMES_SHOWN));
   }
 
   /// Returns the stack with what its expiry and its origin need after this deployment. A new copy

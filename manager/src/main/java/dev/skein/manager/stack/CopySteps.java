@@ -181,7 +181,7 @@ final class CopySteps {
   /// What a refresh replaces may be an earlier copy, which must not outlast the stack.
   private Duration keepReplaced() {
     var left = trial.now().until(Times.instant(stack.getExpiry().getAt()));
-    return stack.hasExpiry() && left.compareTo(VolumeJobs.KEEP_REPLACED) < 0
+    return stack.hasExpiry() && stack.hasCopyOf() && left.compareTo(VolumeJobs.KEEP_REPLACED) < 0
         ? Duration.ofSeconds(Math.max(1, left.toSeconds()))
         : VolumeJobs.KEEP_REPLACED;
   }

@@ -274,6 +274,7 @@ public final class StackAdmission {
     requireSeen(state, request.getName());
     var stack = StackRevisions.withCompleted(state, StackViews.stack(state, request.getName()));
     requireNotRemoved(state, stack);
+    CopyGuards.requireNoOtherCopy(state, stack, false);
     // The data and the protections may follow a rollback that has left them alone, or has failed.
     var number =
         request.getRevision() == 0 && (request.getCheckpoint() || !dropped.isEmpty())
@@ -290,6 +291,8 @@ public final class StackAdmission {
         request.getCheckpoint()
             ? GeneratedSecretRules.withCheckpointValues(state, stack, target, dropped, newId)
             : RollbackDefinition.of(state, stack, target, dropped, newId);
+    CopyGuards.requireSeparate(
+        state, stack, StackProtections.specs(restored.definition().getServicesList()));
     var problems = new StackErrors();
     var changes = new ArrayList<Change>();
     if (restored.isNew(target)) {

@@ -13,7 +13,6 @@ import dev.skein.manager.stack.state.StackCopies;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.state.VolumeJobs;
-import dev.skein.model.volume.CopySettings;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.NodeState;
 import dev.skein.proto.v1.Principal;
@@ -132,8 +131,9 @@ class StackCopyTest extends CopyWorld {
     assertThat(stack().getExpiry())
         .isEqualTo(expiry)
         .matches(it -> it.getVolumes() && it.getErases());
-    assertThat(world.state().objects(Kinds.VOLUME_JOB).values())
-        .filteredOn(CopySettings::isCopy)
+    assertThat(Stacks.latest(stack()).getCopy().getRestoresList())
+        .isNotEmpty()
+        .map(draft -> VolumeWorld.job(world, draft.getId()))
         .allMatch(job -> Times.duration(job.getKeepOld()).compareTo(ofHours(2)) <= 0);
   }
 

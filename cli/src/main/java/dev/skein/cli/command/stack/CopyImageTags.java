@@ -8,9 +8,11 @@ import dev.skein.model.image.ImageName;
 import dev.skein.model.task.TaskImages;
 import dev.skein.proto.v1.DeployStackRequest;
 import dev.skein.proto.v1.MountType;
+import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.StackList;
-import dev.skein.proto.v1.StackSummary;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
@@ -32,12 +34,16 @@ final class CopyImageTags {
             .flatMap(build -> build.tags().stream())
             .filter(tag -> !tag.startsWith(prefix))
             .toList();
-    var source = foreign.isEmpty() ? "" : source(client, request);
-    if (source.isEmpty()) {
+    var sources = foreign.isEmpty() ? List.<String>of() : sources(client, request);
+    if (sources.isEmpty()) {
       return project;
     }
+    var services = new ArrayList<Service>();
+    for (var source : sources) {
+      services.addAll(StackLookup.services(client, source));
+    }
     var taken =
-        StackLookup.services(client, source).stream()
+        services.stream()
             .flatMap(service -> TaskImages.of(service.getSpec().getTaskTemplate()).stream())
             .filter(ImageName::isValid)
             .map(image -> ImageName.parse(image).fullRepository())
@@ -50,19 +56,28 @@ final class CopyImageTags {
     }
     renamed.forEach((tag, own) ->
         context.warn(
-            "the copy builds %s instead of %s, which stack %s uses".formatted(own, tag, source)));
+            "the copy builds %s instead of %s, which stack %s uses"
+                .formatted(own, tag, String.join(" or ", sources))));
     return rename(project, renamed);
   }
 
-  private static String source(EngineClient client, DeployStackRequest request) throws IOException {
-    if (request.hasDataFrom()) {
-      return request.getDataFrom().getStack();
+  /// Returns the stack's source, the stack that this is a copy of, and so on.
+  private static List<String> sources(EngineClient client, DeployStackRequest request)
+      throws IOException {
+    var copyOf = new TreeMap<String, String>();
+    for (var stack : client.get(StackLookup.PATH, StackList.getDefaultInstance()).getStacksList()) {
+      copyOf.put(stack.getName(), stack.getCopyOf());
     }
-    return client.get(StackLookup.PATH, StackList.getDefaultInstance()).getStacksList().stream()
-        .filter(stack -> stack.getName().equals(request.getName()))
-        .map(StackSummary::getCopyOf)
-        .findFirst()
-        .orElse("");
+    if (request.hasDataFrom()) {
+      copyOf.put(request.getName(), request.getDataFrom().getStack());
+    }
+    var sources = new ArrayList<String>();
+    var source = copyOf.remove(request.getName());
+    while (source != null && !source.isEmpty() && !source.equals(request.getName())) {
+      sources.add(source);
+      source = copyOf.remove(source);
+    }
+    return sources;
   }
 
   static ConvertedStack rename(ConvertedStack project, Map<String, String> renamed) {

@@ -30,6 +30,7 @@ public final class CopyIsolation {
   private final ClusterState state;
   private final StackKeys keys;
   private final List<ServiceSpec> sources;
+  private final String owners;
   private final boolean isTemporary;
   private final boolean leavesOutAll;
   private final Set<String> hosts;
@@ -43,14 +44,18 @@ public final class CopyIsolation {
   public CopyIsolation(ClusterState state, String stack, CopyOrigin origin, boolean isTemporary) {
     this.state = state;
     this.keys = new StackKeys(origin.getStack(), stack);
-    this.sources = keys.sourceSpecs(state);
+    var lineage = keys.lineage(state);
+    this.sources = lineage.stream().flatMap(each -> each.sourceSpecs(state).stream()).toList();
+    this.owners = String.join(" or ", lineage.stream().map(StackKeys::source).toList());
     this.isTemporary = isTemporary;
     this.hosts = new TreeSet<>(origin.getHostsList());
     this.ports = new TreeSet<>(origin.getPortsList());
     this.networks = new TreeSet<>(origin.getNetworksList());
     // Nothing tells which addresses a removed source had, and it may be about to return.
     this.leavesOutAll =
-        isTemporary && sources.isEmpty() && Stacks.members(state, Kinds.SERVICE, stack).isEmpty();
+        isTemporary
+            && keys.sourceSpecs(state).isEmpty()
+            && Stacks.members(state, Kinds.SERVICE, stack).isEmpty();
   }
 
   /// Returns the content without what belongs to the source.
@@ -170,7 +175,7 @@ public final class CopyIsolation {
   private void note(ServiceSpec spec, String what) {
     notes.add(
         "service %s: the copy leaves out the %s, which belongs to stack %s"
-            .formatted(spec.getName(), what, keys.source()));
+            .formatted(spec.getName(), what, owners));
   }
 
   /// On a shared network, both stacks would answer to the same names and claim the same fixed
@@ -180,7 +185,9 @@ public final class CopyIsolation {
     for (var i = 0; i < attachments.size(); i++) {
       var name = attachments.get(i).getTarget();
       var isSources =
-          networks.contains(name) || sources.stream().anyMatch(source -> joins(source, name));
+          (leavesOutAll && !name.startsWith(keys.target() + "_"))
+              || networks.contains(name)
+              || sources.stream().anyMatch(source -> joins(source, name));
       if (Networks.isLocal(name) || !isSources || joins(present, name) || isOwn(name)) {
         continue;
       }
@@ -188,7 +195,7 @@ public final class CopyIsolation {
       privateNetworks.add(name);
       notes.add(
           "the copy joins its own network %s instead of %s, which stack %s uses"
-              .formatted(privateName(name), name, keys.source()));
+              .formatted(privateName(name), name, owners));
       var replacement =
           NetworkAttachmentConfig.newBuilder()
               .setTarget(privateName(name))

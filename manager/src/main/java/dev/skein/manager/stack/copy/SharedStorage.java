@@ -14,6 +14,7 @@ import dev.skein.state.ClusterState;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 
 /// Finds the settings through which a copy would reach its source, and that it can't leave out.
@@ -27,7 +28,7 @@ public final class SharedStorage {
   private record Place(String location, boolean isWritten, String service) {}
 
   /// @param snapshots the source's backups, which tell the volumes of a removed source
-  public SharedStorage(ClusterState state, StackKeys keys, List<VolumeSnapshot> snapshots) {
+  private SharedStorage(ClusterState state, StackKeys keys, List<VolumeSnapshot> snapshots) {
     this.state = state;
     this.keys = keys;
     for (var spec : keys.sourceSpecs(state)) {
@@ -49,6 +50,58 @@ public final class SharedStorage {
         });
   }
 
+  /// Adds a problem for each conflict with the source, and with the stacks that its data came from.
+  ///
+  /// @param specs the services to deploy
+  /// @param getsData whether the copy gets new data; otherwise, what already runs may stay
+  public static void report(
+      ClusterState state,
+      StackKeys keys,
+      List<VolumeSnapshot> snapshots,
+      List<ServiceSpec> specs,
+      boolean getsData,
+      BiConsumer<String, String> problems) {
+    for (var each : keys.lineage(state)) {
+      var shared = new SharedStorage(state, each, snapshots);
+      for (var spec : specs) {
+        var conflicts = shared.conflicts(spec);
+        var running = state.serviceByName(spec.getName());
+        if (!getsData && running != null) {
+          conflicts.removeAll(shared.conflicts(running.getSpec()));
+        }
+        conflicts.forEach(conflict -> problems.accept("service " + spec.getName(), conflict));
+      }
+    }
+  }
+
+  /// Adds a problem for each new writable path or share, if the source is removed. Nothing tells
+  /// which ones it had, so a temporary copy may write to none.
+  public static void reportUnknown(
+      ClusterState state,
+      StackKeys keys,
+      List<ServiceSpec> specs,
+      BiConsumer<String, String> problems) {
+    if (!keys.sourceSpecs(state).isEmpty()) {
+      return;
+    }
+    for (var spec : specs) {
+      var running = state.serviceByName(spec.getName());
+      var present = running == null ? ServiceSpec.getDefaultInstance() : running.getSpec();
+      for (var mount : DataMount.written(spec.getTaskTemplate())) {
+        var isPlain =
+            mount.storage() == DataMount.Storage.NODE_VOLUME
+                && !SourceVolumes.hasDriverOptions(spec, mount.source());
+        if (!isPlain
+            && DataMount.written(present.getTaskTemplate()).stream().noneMatch(mount::isSameAs)) {
+          problems.accept(
+              "service " + spec.getName(),
+              "it writes to %s, which may belong to the removed stack %s: for an expiring copy, make the mount at %s read-only or remove it"
+                  .formatted(mount.files(), keys.source(), mount.spec().getTarget()));
+        }
+      }
+    }
+  }
+
   /// A volume with driver options is the same as another by its name, or by its device.
   private static List<String> locations(ServiceSpec spec, DataMount mount) {
     var whole = mount.spec();
@@ -67,7 +120,7 @@ public final class SharedStorage {
   }
 
   /// Returns a sentence for each conflict of one of the copy's services.
-  public List<String> conflicts(ServiceSpec spec) {
+  private List<String> conflicts(ServiceSpec spec) {
     var conflicts = new ArrayList<String>();
     for (var mount : DataMount.of(spec.getTaskTemplate())) {
       var isBind = Mounts.type(mount.spec()) == MountType.MOUNT_TYPE_BIND;

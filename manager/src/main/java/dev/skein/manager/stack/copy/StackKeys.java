@@ -2,6 +2,7 @@ package dev.skein.manager.stack.copy;
 
 import dev.skein.manager.access.owner.ServiceNames;
 import dev.skein.manager.service.state.TemplateExpander;
+import dev.skein.manager.stack.state.StackCopies;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.proto.v1.Node;
 import dev.skein.proto.v1.Service;
@@ -16,6 +17,14 @@ import org.jspecify.annotations.Nullable;
 
 /// Translates between the names that two stacks give to the same key of a Compose file.
 public record StackKeys(String source, String target) {
+  /// The keys for the source and for each stack that its data came from.
+  List<StackKeys> lineage(ClusterState state) {
+    return StackCopies.lineage(state, source).stream()
+        .filter(name -> !name.equals(target))
+        .map(name -> new StackKeys(name, target))
+        .toList();
+  }
+
   /// The source's name for an object of the target. A name without the prefix stays.
   String inSource(String name) {
     return name.startsWith(target + "_") ? source + name.substring(target.length()) : name;

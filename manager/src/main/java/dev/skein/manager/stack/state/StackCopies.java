@@ -8,6 +8,7 @@ import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ClusterState;
 import dev.skein.state.Kinds;
+import java.util.ArrayList;
 import java.util.List;
 
 /// Queries about stacks that run on a copy of another stack's data. Pure.
@@ -33,6 +34,17 @@ public final class StackCopies {
 
   private static boolean includes(List<VolumeJob> drafts, VolumeJob job) {
     return drafts.stream().anyMatch(draft -> draft.getId().equals(job.getId()));
+  }
+
+  /// Returns a stack's name, that of the stack that it is a copy of, and so on.
+  public static List<String> lineage(ClusterState state, String name) {
+    var names = new ArrayList<String>();
+    for (var next = name; !next.isEmpty() && !names.contains(next); ) {
+      names.add(next);
+      var stack = state.byName(Kinds.STACK, next);
+      next = stack == null ? "" : stack.getCopyOf().getStack();
+    }
+    return names;
   }
 
   /// Whether the revision's copy is under way.

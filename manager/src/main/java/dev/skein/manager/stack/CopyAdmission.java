@@ -392,7 +392,7 @@ final class CopyAdmission {
     }
     for (var name : Stacks.definition(deployed, revision).getUntouchedList()) {
       answer.addWarnings(
-          "service %s is not deployed, so it stops and stays stopped".formatted(name));
+          "service %s is not deployed, so it stays stopped until you deploy it".formatted(name));
     }
   }
 

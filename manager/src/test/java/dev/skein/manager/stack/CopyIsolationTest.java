@@ -197,4 +197,32 @@ class CopyIsolationTest extends CopyWorld {
     assertThat(answer.getWarningsList()).anyMatch(it -> it.contains("variable ADMIN_PASSWORD"));
     assertThat(answer.toString()).doesNotContain(secretOf("shop_db"), "shop-secret");
   }
+
+  @Test
+  void servicesThatARefreshLeftStoppedGetTheCopiedPasswordWhenTheyAreDeployed() throws Rejection {
+    both(stack -> {
+      generate(stack + "_db", stack + "_password");
+      container(stack + "_web").addSecrets(container(stack + "_db").getSecrets(0));
+    });
+    file.clearDataFrom();
+    deployed();
+
+    file.addOnly("staging_db").getDataFromBuilder().setStack("shop");
+    copied();
+    file.clearOnly().clearDataFrom();
+    deployed();
+
+    assertThat(secretOf("staging_web")).isEqualTo(secretOf("shop_db"));
+    assertThat(service("staging_web").getStopped()).isFalse();
+  }
+
+  @Test
+  void theVolumesOfAGlobalServiceAreNamedAsNotCopied() throws Rejection {
+    both(stack -> {
+      mount(stack + "_agent", stack + "_spool");
+      spec(stack + "_agent").getModeBuilder().getGlobalBuilder();
+    });
+
+    assertThat(copied().getWarningsList()).contains("not copied from stack shop: shop_spool");
+  }
 }

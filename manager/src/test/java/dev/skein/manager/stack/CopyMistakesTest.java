@@ -214,7 +214,7 @@ class CopyMistakesTest extends CopyWorld {
     copied();
     file.addOnly("staging_db");
 
-    assertThat(copied().getWarningsList()).anyMatch(it -> it.matches(".*staging_web.*stopped"));
+    assertThat(copied().getWarningsList()).anyMatch(it -> it.matches(".*staging_web.*stopped.*"));
 
     assertThat(List.of(service("staging_db"), service("staging_web")))
         .extracting(Service::getStopped)

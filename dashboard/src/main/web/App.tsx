@@ -15,6 +15,7 @@ import { NodeScreen } from "./screens/Node";
 import { Nodes } from "./screens/Nodes";
 import { NoQuorum } from "./screens/NoQuorum";
 import { Overview } from "./screens/Overview";
+import { Requests } from "./screens/Requests";
 import { Resources } from "./screens/Resources";
 import { Routes } from "./screens/Routes";
 import { Service } from "./screens/Service";
@@ -173,7 +174,7 @@ function Screen({ section, name }: { section: string; name?: string }): VNode {
     case "nodes":
       return name ? <NodeScreen name={name} /> : <Nodes />;
     case "routes":
-      return <Routes />;
+      return name ? <Requests route={name} /> : <Routes />;
     case "volumes":
       return <Volumes />;
     case "capacity":

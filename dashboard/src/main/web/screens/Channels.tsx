@@ -14,6 +14,7 @@ import { Named, Table } from "../ui/Table";
 
 const BY_ADDRESS = "detect from the URL";
 const WEEKLY = "alerts, and outdated images once a week";
+const ANNOUNCEMENTS = ["don't announce them", "announce each deployment and rollback"];
 const FORMATS = ["slack", "discord", "telegram", "ntfy", "json", "heartbeat"] as const;
 
 /** Tells an admin that no channel gets messages. A heartbeat gets none. */
@@ -49,7 +50,13 @@ export function Channels(): VNode {
               columns={[
                 {
                   title: "Name",
-                  cell: ({ Spec }) => <Named name={Spec?.Name ?? ""} tag={Spec?.Format} below={Spec?.Receiver} />,
+                  cell: ({ Spec }) => (
+                    <Named
+                      name={Spec?.Name ?? ""}
+                      tag={Spec?.Format}
+                      below={`${Spec?.Receiver ?? ""}${Spec?.Deployments ? " · announces deployments" : ""}`}
+                    />
+                  ),
                 },
                 { title: "Last message", cell: ({ Status }) => <Delivery status={Status ?? {}} /> },
                 {
@@ -112,9 +119,21 @@ function Adding(): VNode {
   const [chosen, setChosen] = useState(BY_ADDRESS);
   const format = FORMATS.find((each) => each === chosen);
   const [content, setContent] = useState("alerts");
-  const body = { Name: name.trim(), URL: address, Format: format, OutdatedImages: content === WEEKLY };
-  const flags = [format && "--format", format, body.OutdatedImages ? "--outdated-images" : undefined];
-  const add = () => call("post", "/skein/v1/alerts/channels", {}, body).then(() => ({}));
+  const [announcements, setAnnouncements] = useState(ANNOUNCEMENTS[0] ?? "");
+  const Deployments = announcements === ANNOUNCEMENTS[1];
+  const body = { Name: name.trim(), URL: address, Format: format, OutdatedImages: content === WEEKLY, Deployments };
+  const flags = [
+    format && "--format",
+    format,
+    body.OutdatedImages ? "--outdated-images" : undefined,
+    Deployments && "--deployments",
+  ];
+  const add = async () => {
+    const added = await call("post", "/skein/v1/alerts/channels", {}, body);
+    const ignored =
+      "The leader runs a release that can't announce deployments. Add the channel again after the upgrade.";
+    return { Warnings: Deployments && !added.Deployments ? [ignored] : [] };
+  };
   return (
     <Form
       title="Add a channel"
@@ -132,6 +151,7 @@ function Adding(): VNode {
       />
       <Field label="Format" value={chosen} onChange={setChosen} options={[BY_ADDRESS, ...FORMATS]} />
       <Field label="Messages" value={content} onChange={setContent} options={["alerts", WEEKLY]} />
+      <Field label="Deployments" value={announcements} onChange={setAnnouncements} options={ANNOUNCEMENTS} />
     </Form>
   );
 }

@@ -291,7 +291,7 @@ export function SecretEdit({ name, children }: { name: string; children?: Compon
   };
   const preview = async () => {
     const [answer, { Spec }] = await Promise.all([ask({ DryRun: true }), call("get", "/secrets/{id}", { id: name })]);
-    return { ...answer, stack: Spec?.Labels?.["com.docker.stack.namespace"] ?? "" };
+    return { ...answer, stack: Spec?.Labels?.["com.docker.stack.namespace"] ?? "", isGenerated: Spec?.Generate };
   };
   return (
     <Review
@@ -302,14 +302,23 @@ export function SecretEdit({ name, children }: { name: string; children?: Compon
       losses={({ Losses }) => Losses}
       show={(answer) => (
         <Difference answer={answer} stack={answer.stack}>
-          <p>
-            Deployments keep the new value until the Compose file supplies another new one. Also save it in the file or
-            environment variable that <code>secrets.{nameInFile(answer.stack, name)}</code> refers to.
-          </p>
-          <p>
-            If that variable shows a SKEIN_HIDDEN placeholder, <em>Deploy a file</em> keeps the new value as long as you
-            leave the placeholder.
-          </p>
+          {answer.isGenerated ? (
+            <p>
+              This secret was generated. Deployments keep the new value, and the Compose file needs no change. A
+              database that has stored the old value as its password keeps it until you change it there too.
+            </p>
+          ) : (
+            <>
+              <p>
+                Deployments keep the new value until the Compose file supplies another new one. Also save it in the file
+                or environment variable that <code>secrets.{nameInFile(answer.stack, name)}</code> refers to.
+              </p>
+              <p>
+                If that variable shows a SKEIN_HIDDEN placeholder, <em>Deploy a file</em> keeps the new value as long as
+                you leave the placeholder.
+              </p>
+            </>
+          )}
         </Difference>
       )}
       run={({ SeenIndex }) => ask({ SeenIndex }).then(() => null)}

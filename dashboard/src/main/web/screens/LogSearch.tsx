@@ -3,7 +3,7 @@ import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Stream, stream } from "../api/calls";
 import { replaceQuery, useParam } from "../router";
-import { bytes, clock, count, date, sentence } from "../text/format";
+import { bytes, count, date, localTime, sentence } from "../text/format";
 import { LOG_FORMAT, type LogLine, logReader } from "../text/logLines";
 import { toast } from "../ui/Toast";
 
@@ -25,8 +25,7 @@ export function useSelection(of: { sources?: string; stack?: string }): Selectio
   return { ...of, grep, ignoreCase: grep !== "", since: seconds(since), until: seconds(until) };
 }
 
-const localTime = (seconds: string): string =>
-  seconds && `${date(1000 * Number(seconds))}T${clock(1000 * Number(seconds))}`;
+const fieldValue = (seconds: string): string => seconds && localTime(1000 * Number(seconds));
 
 export function SearchForm({ selection: { grep, since, until } }: { selection: Selection }): VNode {
   const form = useRef<HTMLFormElement>(null);
@@ -53,11 +52,11 @@ export function SearchForm({ selection: { grep, since, until } }: { selection: S
       </label>
       <label class="field">
         Since
-        <input type="datetime-local" name="since" defaultValue={localTime(since)} />
+        <input type="datetime-local" name="since" defaultValue={fieldValue(since)} />
       </label>
       <label class="field">
         Until
-        <input type="datetime-local" name="until" defaultValue={localTime(until)} />
+        <input type="datetime-local" name="until" defaultValue={fieldValue(until)} />
       </label>
       <button type="submit" class="primary">
         Search

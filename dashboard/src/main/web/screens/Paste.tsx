@@ -5,22 +5,30 @@ import { call } from "../api/calls";
 import { useRights } from "../api/hooks";
 import type { Schema } from "../api/types";
 import { href } from "../router";
+import { copyFlags, copyRequest, NO_EXPIRY } from "../text/copy";
 import { command } from "../text/format";
 import { type FileOutcome, fileOutcome, outcomeText } from "../text/revisions";
 import { Action, Field, Warnings } from "../ui/Action";
 import { StackChanges } from "../ui/Lists";
 import { Notice } from "../ui/Page";
 import { Review } from "../ui/Review";
+import { CopyFields, CopyPlan, useCopyChoice } from "./Copy";
 
 /** The manager's limit. A much longer message would close the tab's connection. */
 const BYTES_MAX = 100 * 1024;
 const ORPHANS = ["Keep them", "Remove them"];
 
 /** Without a stack, the dialog asks for its name. */
-export function Paste({ stack, revisions = [] }: { stack?: string; revisions?: Schema["RevisionSummary"][] }): VNode {
+export function Paste({
+  stack,
+  revisions = [],
+}: {
+  stack?: Schema["StackRow"];
+  revisions?: Schema["RevisionSummary"][];
+}): VNode {
   return (
     <Action label="Deploy a file" kind={stack ? undefined : "primary"}>
-      <Deployment stack={stack} revisions={revisions} />
+      <Deployment row={stack} revisions={revisions} />
     </Action>
   );
 }
@@ -40,7 +48,10 @@ function SavedFileNotice(props: { stack: string; saved: Schema["PastedText"]; ou
   return isReplaced ? null : <Notice condition="degraded">{outcomeText(outcome)}</Notice>;
 }
 
-function Deployment({ stack, revisions }: { stack?: string; revisions: Schema["RevisionSummary"][] }): VNode {
+function Deployment({ row, revisions }: { row?: Schema["StackRow"]; revisions: Schema["RevisionSummary"][] }): VNode {
+  const stack = row?.Name;
+  const [message, setMessage] = useState("");
+  const [copy, setCopy] = useCopyChoice(row);
   const { manages } = useRights();
   const [typed, setTyped] = useState("");
   const [File, setFile] = useState("");
@@ -63,6 +74,7 @@ function Deployment({ stack, revisions }: { stack?: string; revisions: Schema["R
   }, []);
   const unsaved = File !== (kept.File ?? "") || Variables !== (kept.Variables ?? "") ? "" : undefined;
   const name = stack ?? typed.trim();
+  const UserMessage = message.trim();
   const Prune = orphans === ORPHANS[1];
   const ask = async (Shown?: Schema["ShownDifference"]): Promise<Schema["ComposeResult"]> => {
     setProblems({});
@@ -70,20 +82,23 @@ function Deployment({ stack, revisions }: { stack?: string; revisions: Schema["R
     if (new Blob([File, Variables]).size > BYTES_MAX) {
       throw new Error('the file and its environment variables exceed 100 KiB: use "skein stack deploy"');
     }
-    const answer = await call("post", "/skein/v1/stacks/{name}/compose", { name }, { File, Variables, Prune, Shown });
+    const body = { File, Variables, Prune, Shown, UserMessage, ...copyRequest(copy, row?.ExpiresAt) };
+    const answer = await call("post", "/skein/v1/stacks/{name}/compose", { name }, body);
     if (!answer.Errors?.length) return answer;
     setProblems(answer);
     throw new Error("the file can't be deployed, and nothing was changed");
   };
+  const flags = [...copyFlags(copy, row?.ExpiresAt), ...(UserMessage ? ["--message", UserMessage] : [])];
   return (
     <Review
       title={stack ? `Deploy a file to ${stack}` : "Deploy a Compose file"}
-      command={command("stack", "deploy", Prune && "--prune", "-c", "compose.yaml", name)}
+      command={command("stack", "deploy", Prune && "--prune", ...flags, "-c", "compose.yaml", name)}
       preview={() => ask()}
       losses={({ Losses }) => Losses}
-      show={({ Changes = [], Warnings: warnings = [] }) => (
+      show={({ Copy, Changes = [], Warnings: warnings = [] }) => (
         <>
-          <StackChanges changes={Changes} />
+          {Copy && <CopyPlan plan={Copy} expires={copy.expiry !== NO_EXPIRY} />}
+          {(!Copy || Changes.length > 0) && <StackChanges changes={Changes} />}
           <Warnings texts={warnings} />
           <p class="faint" data-unsaved={unsaved}>
             Skein saves the file and its environment variables for your next edit. Only users who can deploy the stack
@@ -114,6 +129,14 @@ function Deployment({ stack, revisions }: { stack?: string; revisions: Schema["R
         hint="One NAME=value per line, as in a .env file. An env_file named .env or stack.env gets all of them. Leave a SKEIN_HIDDEN placeholder as it is to keep its value."
       />
       {stack && <Field label="Services not in the file" value={orphans} onChange={setOrphans} options={ORPHANS} />}
+      <Field
+        label="Message"
+        value={message}
+        onChange={setMessage}
+        isOptional
+        hint="Optional. One line for the history, which viewers and alert channels see too."
+      />
+      <CopyFields choice={copy} onChange={setCopy} stack={row} isOptional />
       <span hidden data-unsaved={unsaved} />
       {problems.Errors?.map((error) => (
         <Notice key={error} condition="failing">

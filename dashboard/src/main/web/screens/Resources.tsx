@@ -49,7 +49,11 @@ function List({ kind, example }: { kind: string; example: string }): VNode {
         </>
       }
       columns={[
-        { title: "Name", sort: "name", cell: (row) => <Named name={row.Name} below={row.Detail} /> },
+        {
+          title: "Name",
+          sort: "name",
+          cell: (row) => <Named name={row.Name} tag={row.Generated ? "generated" : undefined} below={row.Detail} />,
+        },
         {
           title: "Stack",
           style: "wide",

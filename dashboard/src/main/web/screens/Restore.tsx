@@ -1,5 +1,5 @@
 // Replaces a volume by one of its snapshots.
-import type { VNode } from "preact";
+import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { call, type Failure } from "../api/calls";
 import type { Live } from "../api/hooks";
@@ -51,18 +51,43 @@ export function Restore({ volume }: { volume: Schema["ClusterVolume"] }): VNode 
       </Form>
     );
   }
-  const { ID, Repository } = chosen;
+  return (
+    <RestoreSnapshot snapshot={chosen} replicas={Replicas} node={{ ID: NodeID, Name: Node }}>
+      <Warnings texts={unread} />
+      <Field label="Backup" value={labelOf(chosen)} onChange={setLabel} options={own.map(labelOf)} />
+    </RestoreSnapshot>
+  );
+}
+
+interface RestoreSnapshotProps {
+  snapshot: Snapshot;
+  replicas: string[];
+  /** Without it, the leader chooses the node that now has the snapshot's replicas. */
+  node?: { ID?: string; Name?: string };
+  children?: ComponentChildren;
+}
+
+export function RestoreSnapshot({ snapshot, replicas, node, children }: RestoreSnapshotProps): VNode {
+  const { ID, Repository, Volume: Name } = snapshot;
   const ask = (DryRun: boolean) =>
     call(
       "post",
       "/skein/v1/volumes/restore",
       {},
-      { Name, Snapshot: ID, Repository, To: NodeID, Overwrite: true, DryRun },
+      { Name, Snapshot: ID, Repository, To: node?.ID, Overwrite: true, DryRun },
     );
-  const options = ["--repository", Repository, "--snapshot", ID?.slice(0, 8), "--to", Node, "--overwrite"];
+  const options = [
+    "--repository",
+    Repository,
+    "--snapshot",
+    ID?.slice(0, 8),
+    node && "--to",
+    node?.Name,
+    "--overwrite",
+  ];
   return (
     <Review
-      title={title}
+      title={node ? `Restore ${Name} on ${node.Name}` : `Restore ${Name}`}
       command={command("volume", "restore", ...options, Name)}
       preview={() => ask(true)}
       show={({ Jobs = [], Warnings: warnings = [] }) => (
@@ -71,24 +96,23 @@ export function Restore({ volume }: { volume: Schema["ClusterVolume"] }): VNode 
             {Jobs.map(({ Job, Source, Target }) => (
               <li key={Job?.ID}>
                 Replace <strong>{Job?.Volumes?.join(", ")}</strong> on {Source || Target} with the backup from{" "}
-                {timeOf(chosen)}
+                {timeOf(snapshot)}
                 {Source && Source !== Target && `, on ${Target}`}
               </li>
             ))}
-            {Replicas.length > 0 && <li>Stop {Replicas.join(", ")} while the data is replaced</li>}
+            {replicas.length > 0 && <li>Stop {replicas.join(", ")} while the data is replaced</li>}
           </ul>
           <p>
             The volume loses everything written since the backup. Skein keeps the current data for 7 days as a retained
-            copy, which you can recover with “skein volume recover”.
+            copy, which an admin can recover with “skein volume recover”.
           </p>
           <Warnings texts={warnings} />
         </>
       )}
       run={() => ask(false).then(() => null)}
-      done="Restore started. The Jobs tab shows its progress."
+      done={`Restore started. ${node ? "The Jobs tab" : "“Recent jobs”"} shows its progress.`}
     >
-      <Warnings texts={unread} />
-      <Field label="Backup" value={labelOf(chosen)} onChange={setLabel} options={own.map(labelOf)} />
+      {children}
     </Review>
   );
 }

@@ -1,10 +1,12 @@
 import type { VNode } from "preact";
-import { useWatch } from "../api/hooks";
+import { useContext } from "preact/hooks";
+import { Caller, useWatch } from "../api/hooks";
 import type { Condition, Schema } from "../api/types";
 import { href, useParam } from "../router";
 import { capital, number } from "../text/format";
 import { stopsRoute } from "../text/problems";
 import { prose } from "../text/prose";
+import { addressOf } from "../text/requests";
 import { Card, Command, Empty, Loaded, Page } from "../ui/Page";
 import { WhatIsWrong } from "../ui/Problems";
 import { Age, Status } from "../ui/Status";
@@ -91,7 +93,15 @@ function Addresses({ routes }: { routes: Schema["RouteSummary"][] }): VNode {
         rows={routes}
         keyOf={(row) => `${row.URL} ${row.ServiceID}`}
         columns={[
-          { title: "Address", cell: (row) => <Address url={row.URL ?? ""} /> },
+          {
+            title: "Address",
+            cell: (row) => (
+              <>
+                <Address url={row.URL ?? ""} />
+                <RequestsLink route={row} />
+              </>
+            ),
+          },
           {
             title: "Service",
             style: "wide",
@@ -145,6 +155,19 @@ function Failures({ routes }: { routes: Schema["RouteSummary"][] }): VNode | nul
       />
     </Card>
   );
+}
+
+function RequestsLink({ route }: { route: Schema["RouteSummary"] }): VNode | null {
+  const role = useContext(Caller)?.Role;
+  const address = addressOf(route);
+  if (route.NoRequestLog) return <small>Requests are not logged</small>;
+  return route.ServiceID && (role === "admin" || role === "deployer") ? (
+    <small>
+      <a href={href(["routes", address])} aria-label={`Requests of ${address}`}>
+        Requests
+      </a>
+    </small>
+  ) : null;
 }
 
 function Address({ url }: { url: string }): VNode {

@@ -30,7 +30,10 @@ export function Service({ name }: { name: string }): VNode {
       about={
         row && (
           <>
-            {row.RunningTasks} of {count(row.WantedTasks, "task")} running · {row.Mode} · {row.Image}
+            {row.Manual && row.RunningTasks === 0
+              ? "Runs only on request"
+              : `${row.RunningTasks} of ${count(row.WantedTasks, "task")} running`}{" "}
+            · {row.Mode} · {row.Image}
             {row.Machine && ` · virtual machine with ${row.Machine}`}
             {row.Stack && (
               <>

@@ -1,12 +1,13 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../api/calls";
+import { useWatch } from "../api/hooks";
 import type { Schema } from "../api/types";
 import { href } from "../router";
 import { command, count } from "../text/format";
 import { Action, AsOpened, Field, Form, Warnings } from "../ui/Action";
 import { Differences } from "../ui/Lists";
-import { StopStart } from "./StopStart";
+import { Resume, StopStart } from "./StopStart";
 
 type Row = Schema["ServiceRow"];
 type View = Schema["ServiceView"];
@@ -42,19 +43,21 @@ export function ServiceActions({ view, service }: { view: View; service: Row }):
       <Action label="Scale" isOffered={view.Replicas !== undefined}>
         <AsOpened data={view}>{(shown) => <Scale service={service} shown={shown} />}</AsOpened>
       </Action>
-      <Action label="Run now" isOffered={service.Job && !service.Stopped}>
+      <Action label="Run now" isOffered={service.Job && !service.Stopped && !service.ScheduledOnly}>
         <Form
           title={`Run ${Name} now?`}
           command={command("service", "update", "--force", Name)}
           run={() => change(service, { Restart: true })}
           done={`Started ${Name}.`}
         >
-          <p>This starts a new run of the job. Its settings and schedule don't change.</p>
+          <p>This starts a new run of the job. Its settings {service.Manual ? "" : "and schedule "}don't change.</p>
+          {service.Manual && service.Stack && <Prerequisites job={service} />}
           <Warnings
             texts={service.RunningTasks > 0 ? ["The job is running, and the new run may stop its tasks."] : []}
           />
         </Form>
       </Action>
+      <Resume job={service} />
       <StopStart noun="service" name={Name} services={[service]} />
       <Action label="Restart" isOffered={!service.Job && !service.Stopped}>
         <Form
@@ -106,6 +109,16 @@ export function ServiceActions({ view, service }: { view: View; service: Row }):
       </Action>
     </>
   );
+}
+
+/** Only `skein stack run` first runs the jobs that a manual job depends on. */
+function Prerequisites({ job: { Name, Stack: stack } }: { job: Row }): VNode {
+  const order = useWatch("/skein/v1/views/stacks/{name}", { name: stack }).data?.Status?.Order;
+  const services = useWatch("/skein/v1/views/services", { stack, limit: 200 }).data?.Rows ?? [];
+  const needed = order?.find(({ Spec }) => Spec?.Name === Name)?.DependsOn?.map(({ Service }) => Service) ?? [];
+  const jobs = services.filter((each) => each.Job && needed.includes(each.Name)).map((each) => each.Name);
+  const text = `This doesn't run the jobs that ${Name} depends on: ${jobs.join(", ")}. Run them first, or use “skein stack run”.`;
+  return <Warnings texts={jobs.length > 0 ? [text] : []} />;
 }
 
 function StackNote({ service }: { service: Row }): VNode | null {

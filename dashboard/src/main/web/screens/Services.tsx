@@ -41,7 +41,7 @@ export function ServiceList({ stack }: { stack?: string }): VNode {
             <Named
               name={row.Name}
               link={href(["services", row.Name])}
-              tag={row.Machine && `VM, ${row.Machine}`}
+              tag={row.Machine ? `VM, ${row.Machine}` : row.Paused ? "paused" : row.Manual ? "manual job" : undefined}
               below={row.Image}
             />
           ),

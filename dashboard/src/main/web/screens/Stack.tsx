@@ -2,37 +2,28 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../api/calls";
 import { useRights, useWatch } from "../api/hooks";
-import type { Condition, Schema } from "../api/types";
-import { here, href, useParam } from "../router";
-import { capital, command, count, sentence } from "../text/format";
-import { prose } from "../text/prose";
-import { Action, Field, Form, Warnings } from "../ui/Action";
+import type { Schema } from "../api/types";
+import { href } from "../router";
+import { command, count, dateTime, sentence } from "../text/format";
+import { Action, Field, Form } from "../ui/Action";
 import { Charts } from "../ui/Charts";
-import { Events, StackChanges, Stated, useUnstated } from "../ui/Lists";
-import { Card, Empty, Loaded, Notice, Page, Tabs } from "../ui/Page";
+import { Commits, DeploymentSource } from "../ui/Commit";
+import { Events, Stated, useUnstated } from "../ui/Lists";
+import { Card, Loaded, Notice, Page, Tabs } from "../ui/Page";
 import { WhatIsWrong } from "../ui/Problems";
-import { Review } from "../ui/Review";
-import { Age, Status } from "../ui/Status";
+import { Status } from "../ui/Status";
 import { Named, Table } from "../ui/Table";
+import { CopiedVolumes, CopyData, PausedJobs } from "./Copy";
 import { lastLinesOf } from "./LastLines";
 import { Logs } from "./Logs";
 import { Paste } from "./Paste";
+import { CONDITIONS, Revisions, Rollback } from "./Revisions";
 import { RouteTable } from "./Routes";
 import { ServiceList } from "./Services";
+import { StackVolumes } from "./StackVolumes";
 import { StackStopStart } from "./StopStart";
 import { Tasks } from "./Tasks";
 import { WeakPoints } from "./WeakPoints";
-
-const CONDITIONS: Record<Schema["DeploymentState"] | Schema["StackServiceState"], Condition> = {
-  deploying: "changing",
-  deployed: "healthy",
-  superseded: "idle",
-  failed: "failing",
-  waiting: "idle",
-  starting: "changing",
-  verifying: "changing",
-  done: "healthy",
-};
 
 export function Stack({ name }: { name: string }): VNode {
   const live = useWatch("/skein/v1/views/stacks/{name}", { name });
@@ -43,15 +34,13 @@ export function Stack({ name }: { name: string }): VNode {
       title={name}
       parent="stacks"
       status={row && <Status condition={row.Condition} />}
-      about={
-        row &&
-        `${count(row.Services?.Total ?? 0, "service")} · ${row.RunningTasks} of ${count(row.WantedTasks, "task")} running${row.Revision ? ` · revision ${row.Revision}` : ""}`
-      }
+      about={row && <About row={row} latest={live.data?.Revisions[0]} />}
       actions={
         row &&
         manages && (
           <>
-            <Paste stack={name} revisions={live.data?.Revisions} />
+            <Paste stack={row} revisions={live.data?.Revisions} />
+            <CopyData stack={row} />
             <StackStopStart stack={name} />
             <Action label="Roll back" isOffered={Boolean(live.data?.RollbackRevision)}>
               <Rollback stack={name} />
@@ -66,13 +55,15 @@ export function Stack({ name }: { name: string }): VNode {
       <Loaded live={live}>
         {(view) => (
           <Tabs
-            hidden={manages ? [] : ["logs"]}
+            hidden={manages ? [] : ["logs", "volumes"]}
             tabs={{
               overview: () => (
                 <Stated.Provider value={view.Problems}>
                   <WhatIsWrong problems={view.Problems} below={manages ? lastLinesOf : undefined} />
                   <Edited stack={name} revisions={view.Revisions} />
                   {view.Status && <Deployment status={view.Status} />}
+                  {view.Status && <CopiedVolumes status={view.Status} />}
+                  {row?.CopyOf && <PausedJobs stack={name} />}
                   <ServiceList stack={name} />
                   <WeakPoints stack={name} />
                   <Charts of={{ stack: name }} />
@@ -82,12 +73,32 @@ export function Stack({ name }: { name: string }): VNode {
               tasks: () => <Tasks of={{ stack: name }} />,
               logs: () => <Logs kind="stack" name={name} />,
               routes: () => <RouteTable routes={view.Routes} />,
+              volumes: () => <StackVolumes stack={name} />,
               revisions: () => <Revisions stack={name} revisions={view.Revisions} manages={manages} />,
             }}
           />
         )}
       </Loaded>
     </Page>
+  );
+}
+
+function About({ row, latest }: { row: Schema["StackRow"]; latest?: Schema["RevisionSummary"] }): VNode {
+  const { Services, RunningTasks, WantedTasks, Revision, CopyOf, ExpiresAt, Commits: commits } = row;
+  return (
+    <>
+      {count(Services?.Total ?? 0, "service")} · {RunningTasks} of {count(WantedTasks, "task")} running
+      {Revision > 0 && ` · revision ${Revision}`}
+      {CopyOf && (
+        <>
+          {" · runs on a copy of the data of "}
+          <a href={href(["stacks", CopyOf])}>{CopyOf}</a>
+        </>
+      )}
+      {ExpiresAt && ` · expires at ${dateTime(Date.parse(ExpiresAt))}`}
+      <Commits commits={commits} />
+      <DeploymentSource of={{ UserMessage: (latest?.Redeployments?.at(-1) ?? latest)?.UserMessage }} />
+    </>
   );
 }
 
@@ -129,86 +140,6 @@ function Step({ state, isOver }: { state: Schema["StackServiceState"]; isOver: b
   );
 }
 
-function Revisions(props: { stack: string; revisions: Schema["RevisionSummary"][]; manages: boolean }): VNode {
-  const { stack, revisions, manages } = props;
-  const latest = revisions[0]?.Revision ?? 0;
-  const chosen = Number(useParam("revision")) || latest;
-  const live = useWatch(
-    "/skein/v1/views/stacks/{name}/revisions/{number}",
-    { name: stack, number: chosen },
-    { when: chosen > 0 },
-  );
-  if (revisions.length === 0) {
-    return (
-      <div class="card">
-        <Empty>This stack has no revisions, because it was not deployed with “skein stack deploy”.</Empty>
-      </div>
-    );
-  }
-  return (
-    <div class="columns">
-      <Card title="Revisions">
-        <ul class="rows picks">
-          {revisions.map(({ Revision = 0, State = "deployed", Message = "", User, CreatedAt }) => (
-            <li key={Revision} class={Revision === chosen ? "chosen" : undefined}>
-              <div>
-                <a href={here({ revision: Revision })} aria-current={Revision === chosen}>
-                  Revision {Revision}
-                </a>{" "}
-                <span class="faint">
-                  <Age time={CreatedAt} />
-                  {User && `, by ${User}`}
-                </span>
-                <p>{capital(prose(Message))}</p>
-              </div>
-              <Status condition={CONDITIONS[State]} text={State} />
-            </li>
-          ))}
-        </ul>
-      </Card>
-      <Card
-        title={`Changes in revision ${chosen}`}
-        aside={
-          <Action label="Roll back" subject={`to revision ${chosen}`} isOffered={manages && chosen !== latest}>
-            <Rollback stack={stack} to={chosen} />
-          </Action>
-        }
-      >
-        <Loaded live={live} isPart>
-          {({ Changes, Remark }) => (
-            <div class="inset">
-              {Remark && <p class="faint">{sentence(Remark)}</p>}
-              {(Changes.length > 0 || !Remark) && <StackChanges changes={Changes} />}
-            </div>
-          )}
-        </Loaded>
-      </Card>
-    </div>
-  );
-}
-
-function Rollback({ stack, to }: { stack: string; to?: number }): VNode {
-  const ask = (more: { DryRun?: boolean; SeenIndex?: number }) =>
-    call("post", "/skein/v1/stacks/{name}/rollback", { name: stack }, { Revision: to, ...more });
-  return (
-    <Review
-      title={`Roll ${stack} back${to ? ` to revision ${to}` : ""}?`}
-      command={command("stack", "rollback", ...(to ? ["--to", to] : []), stack)}
-      preview={() => ask({ DryRun: true })}
-      losses={({ Losses }) => Losses}
-      show={({ Changes = [], Warnings: warnings = [] }) => (
-        <>
-          <StackChanges changes={Changes} />
-          <Warnings texts={warnings} />
-        </>
-      )}
-      // The warnings have been read.
-      run={({ SeenIndex }) => ask({ SeenIndex }).then(() => null)}
-      done={`${stack} is rolling back.`}
-    />
-  );
-}
-
 const VOLUME_CHOICES = ["Keep them", "Delete them"];
 const RECOVERY =
   "For one day, “skein volume recover” can bring back the retained copies that are listed under Volumes.";
@@ -226,7 +157,10 @@ function Removal({ stack, hasRevisions }: { stack: string; hasRevisions: boolean
       leavesFor={href(["stacks"])}
       done={volumes ? `Removing ${stack} and its volumes. ${RECOVERY}` : `Removed ${stack}.`}
     >
-      <p>This deletes the services, networks, configs, secrets and revisions of the stack.</p>
+      <p>
+        This deletes the services, networks, configs, secrets and revisions of the stack. Generated secrets stay as long
+        as its data does.
+      </p>
       {hasRevisions && <Field label="Volumes" value={choice} onChange={setChoice} options={VOLUME_CHOICES} />}
       <p>
         {volumes

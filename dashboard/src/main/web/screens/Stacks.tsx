@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { useContext } from "preact/hooks";
 import { Caller, useWatch } from "../api/hooks";
 import { href } from "../router";
+import { Commits } from "../ui/Commit";
 import { Command, Page } from "../ui/Page";
 import { Age, Counts, cpuOf, memoryOf, Status } from "../ui/Status";
 import { Listing, Named, useListQuery } from "../ui/Table";
@@ -24,7 +25,24 @@ export function Stacks(): VNode {
           </>
         }
         columns={[
-          { title: "Name", sort: "name", cell: (row) => <Named name={row.Name} link={href(["stacks", row.Name])} /> },
+          {
+            title: "Name",
+            sort: "name",
+            cell: (row) => (
+              <>
+                <Named
+                  name={row.Name}
+                  link={href(["stacks", row.Name])}
+                  below={row.CopyOf && `Copy of ${row.CopyOf}`}
+                />
+                {row.Commits.length > 0 && (
+                  <small class="brief">
+                    <Commits commits={row.Commits} />
+                  </small>
+                )}
+              </>
+            ),
+          },
           { title: "Condition", sort: "condition", cell: (row) => <Status condition={row.Condition} /> },
           { title: "Services", style: "wide", cell: (row) => <Counts tally={row.Services} /> },
           { title: "Tasks", style: "number", cell: (row) => `${row.RunningTasks}/${row.WantedTasks}` },

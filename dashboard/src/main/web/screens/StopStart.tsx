@@ -30,7 +30,7 @@ export function StackStopStart({ stack }: { stack: string }): VNode {
 }
 
 export function StopStart({ services, ...subject }: Subject): VNode {
-  const stopped = services.filter((each) => each.Stopped);
+  const stopped = services.filter((each) => each.Stopped && !each.Paused);
   const others = services.filter((each) => !each.Stopped);
   return (
     <>
@@ -41,6 +41,25 @@ export function StopStart({ services, ...subject }: Subject): VNode {
         <Steps verb="stop" {...subject} services={others} />
       </Action>
     </>
+  );
+}
+
+/** Starts a paused cron job of a copy. */
+export function Resume({ job: { Name, Paused } }: { job: Schema["ServiceRow"] }): VNode {
+  return (
+    <Action label="Resume" subject={Name} isOffered={Paused}>
+      <Form
+        title={`Resume ${Name}?`}
+        command={command("service", "start", Name)}
+        run={() => call("post", "/skein/v1/services/{id}/start", { id: Name }, { Rerun: true })}
+        done={`Resumed ${Name}.`}
+      >
+        <p>
+          The job can then run on the copied data, and may send mail or call other systems. The next copy into this
+          stack pauses it again.
+        </p>
+      </Form>
+    </Action>
   );
 }
 

@@ -10,6 +10,7 @@ import { Command, Empty, Loaded, Page, Tabs } from "../ui/Page";
 import { Age, Bar, Status } from "../ui/Status";
 import { FirstRows, Named, Search } from "../ui/Table";
 import { Backup } from "./Backup";
+import { Rename } from "./Rename";
 import { Restore } from "./Restore";
 
 type Volume = Schema["ClusterVolume"];
@@ -101,17 +102,21 @@ function VolumeActions({ volume }: { volume: Volume }): VNode {
   const { Name: name, Node } = volume;
   const isOffered = !volume.Retired && !volume.JobID;
   const canFailOver = volume.Standby?.CanFailOver === true;
+  const services = (volume.Replicas ?? []).map((replica) => replica.replace(/\.[^.]*$/, ""));
   const subject = `${name} on ${Node}`;
   return (
     <div class="actions">
       <Action label="Back up" subject={subject} isOffered={isOffered}>
-        <Backup volume={volume} />
+        <Backup name={name ?? ""} nodes={[Node ?? ""]} nodeId={volume.NodeID} services={services} />
       </Action>
       <Action label="Restore" subject={subject} kind="danger" isOffered={isOffered}>
         <Restore volume={volume} />
       </Action>
       <Action label="Move" subject={subject} isOffered={isOffered}>
         <Move volume={volume} />
+      </Action>
+      <Action label="Rename" subject={subject} isOffered={isOffered}>
+        <Rename name={name ?? ""} />
       </Action>
       <Action label="Fail over" subject={subject} kind="danger" isOffered={isOffered && canFailOver}>
         <Failover volume={volume} />
@@ -165,25 +170,7 @@ function Jobs(): VNode {
           {Jobs.length === 0 ? (
             <Empty>No recent volume moves, backups, restores or VM migrations.</Empty>
           ) : (
-            <FirstRows
-              rows={Jobs}
-              keyOf={(row) => row.Job?.ID ?? ""}
-              columns={[
-                {
-                  title: "Job",
-                  cell: ({ Job, Task }) => (
-                    <Named
-                      name={`${capital(typeOf(Job))} ${[Task, Job?.Volumes?.join(", ")].filter(Boolean).join(" with ")}`}
-                      below={Job?.ID}
-                    />
-                  ),
-                },
-                { title: "Nodes", cell: (row) => [...new Set([row.Source, row.Target])].filter(Boolean).join(" to ") },
-                { title: "State", cell: (row) => <Phase row={row} /> },
-                { title: "Started", style: "number wide", cell: (row) => <Age time={row.Job?.CreatedAt} /> },
-                isAdmin && { title: "Actions", style: "buttons", cell: (row) => <Cancel row={row} /> },
-              ]}
-            />
+            <JobTable jobs={Jobs} mayAbort={isAdmin} />
           )}
         </div>
       )}
@@ -191,7 +178,34 @@ function Jobs(): VNode {
   );
 }
 
-const typeOf = (job: Job["Job"]): string => (job?.Type === "restore" && job.StandbyID ? "failover" : (job?.Type ?? ""));
+export function JobTable({ jobs, mayAbort }: { jobs: Job[]; mayAbort: boolean }): VNode {
+  return (
+    <FirstRows
+      rows={jobs}
+      keyOf={(row) => row.Job?.ID ?? ""}
+      columns={[
+        {
+          title: "Job",
+          cell: ({ Job, Task }) => (
+            <Named
+              name={`${capital(typeOf(Job))} ${[Task, Job?.Volumes?.join(", ")].filter(Boolean).join(" with ")}`}
+              below={Job?.ID}
+            />
+          ),
+        },
+        { title: "Nodes", cell: (row) => [...new Set([row.Source, row.Target])].filter(Boolean).join(" to ") },
+        { title: "State", cell: (row) => <Phase row={row} /> },
+        { title: "Started", style: "number wide", cell: (row) => <Age time={row.Job?.CreatedAt} /> },
+        mayAbort && { title: "Actions", style: "buttons", cell: (row) => <Cancel row={row} /> },
+      ]}
+    />
+  );
+}
+
+function typeOf(job: Job["Job"]): string {
+  if (job?.Type !== "restore") return job?.Type ?? "";
+  return job.StandbyID ? "failover" : job.Origin === "copy" ? "copy" : "restore";
+}
 
 export function Phase({ row: { Job, Progress, RoundAge } }: { row: Job }): VNode {
   const { Activity = "", BytesDone = 0, BytesTotal = 0 } = Progress ?? {};

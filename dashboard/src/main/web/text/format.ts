@@ -38,6 +38,11 @@ export function date(ms: number): string {
   return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())}`;
 }
 
+export const dateTime = (ms: number): string => `${date(ms)} ${clock(ms)}`;
+
+/** The value of a field for a date and a time. */
+export const localTime = (ms: number): string => `${date(ms)}T${clock(ms)}`;
+
 /** Makes a sentence of one of the daemon's messages. A first word that may be a name keeps its case. */
 export function sentence(text: string): string {
   const begun = text.replace(

@@ -109,6 +109,7 @@ export function Form(props: FormProps): VNode {
         // The dialog goes with the screen, so the toast carries the warnings.
         toast([done, ...warnings.map(sentence)].join(" "), warnings.length > 0 ? "degraded" : "healthy");
         location.hash = leavesFor;
+        close();
         return;
       }
       if (done) toast(done);
@@ -178,12 +179,14 @@ interface FieldProps {
   onChange(value: string): void;
   hint?: string;
   isOptional?: boolean;
-  type?: "number" | "password" | "lines";
+  type?: "number" | "password" | "lines" | "time";
   /** Makes it a choice. */
   options?: readonly string[];
+  /** Values that a text field proposes. */
+  suggestions?: string[];
 }
 
-export function Field({ label, value, onChange, hint, isOptional, type, options }: FieldProps): VNode {
+export function Field({ label, value, onChange, hint, isOptional, type, options, suggestions }: FieldProps): VNode {
   const id = useId();
   const shared = {
     id,
@@ -213,8 +216,19 @@ export function Field({ label, value, onChange, hint, isOptional, type, options 
         <textarea {...typed} rows={Math.min(14, Math.max(3, value.split("\n").length + 1))} />
       ) : type === "password" ? (
         <input {...typed} type="password" />
+      ) : type === "time" ? (
+        <input {...typed} type="datetime-local" step={1} max="9999-12-31T23:59:59" />
+      ) : suggestions ? (
+        <input {...typed} type="text" list={`${id}-list`} />
       ) : (
         <input {...typed} type="text" />
+      )}
+      {suggestions && (
+        <datalist id={`${id}-list`}>
+          {suggestions.map((suggestion) => (
+            <option key={suggestion} value={suggestion} />
+          ))}
+        </datalist>
       )}
       {hint && <small id={`${id}-hint`}>{hint}</small>}
     </div>

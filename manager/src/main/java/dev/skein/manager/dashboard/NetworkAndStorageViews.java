@@ -38,6 +38,7 @@ import java.util.stream.Stream;
 /// Builds the views of networks, volumes, configs and secrets, with the services that use them.
 record NetworkAndStorageViews(ViewContext context) {
   private static final int NAMES_MAX = 5;
+  private static final int NODES_MAX = 50;
 
   ResourceRows list(ViewQuery query) throws Rejection {
     var rows =
@@ -150,10 +151,11 @@ record NetworkAndStorageViews(ViewContext context) {
           var services = users.getOrDefault(volume.getKey(), List.of());
           var stacks = services.stream().map(ViewContext::stack).distinct().toList();
           return row(
-              volume.getKey(),
-              stacks.size() == 1 ? stacks.getFirst() : "",
-              UserText.some(volume.getValue(), NAMES_MAX),
-              services);
+                  volume.getKey(),
+                  stacks.size() == 1 ? stacks.getFirst() : "",
+                  UserText.some(volume.getValue(), NAMES_MAX),
+                  services)
+              .addAllNodes(volume.getValue().stream().limit(NODES_MAX).toList());
         });
   }
 
@@ -175,6 +177,7 @@ record NetworkAndStorageViews(ViewContext context) {
           var detail =
               isSecret ? "version " + file.getId() : file.getSpec().getData().size() + " bytes";
           return row(name, Stacks.owner(kind, file), detail, users.getOrDefault(name, List.of()))
+              .setGenerated(file.getSpec().getGenerate())
               .setCreatedAt(file.getCreatedAt());
         });
   }

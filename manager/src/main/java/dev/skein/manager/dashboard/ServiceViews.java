@@ -11,9 +11,11 @@ import dev.skein.manager.service.state.JobRuns;
 import dev.skein.manager.service.state.ServicePorts;
 import dev.skein.manager.service.state.UpdateStates;
 import dev.skein.manager.stack.RevisionDiff;
+import dev.skein.manager.stack.state.StackCopies;
 import dev.skein.model.network.Ports;
 import dev.skein.model.route.RouteText;
 import dev.skein.model.route.Routes;
+import dev.skein.model.service.ManualJobs;
 import dev.skein.model.service.Mode;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.stack.SharedVolumes;
@@ -78,15 +80,19 @@ record ServiceViews(ViewContext context) {
   private ServiceRow row(ServiceCondition standing) {
     var service = standing.service;
     var condition = context.condition(service);
+    var isManual = ManualJobs.isManual(service.getSpec());
+    var isPaused = StackCopies.isPaused(context.state, service);
+    var mode = isManual ? "manual job" : Mode.of(service.getSpec()).text().replace('-', ' ');
     var row =
         ServiceRow.newBuilder()
             .setId(service.getId())
             .setName(service.getSpec().getName())
             .setStack(ViewText.shortened(ViewContext.stack(service)))
             .setImage(image(service.getSpec().getTaskTemplate()))
-            .setMode(
-                Mode.of(service.getSpec()).text().replace('-', ' ')
-                    + (service.getStopped() ? " (stopped)" : ""))
+            .setMode(mode + (isPaused ? " (paused)" : service.getStopped() ? " (stopped)" : ""))
+            .setManual(isManual)
+            .setScheduledOnly(service.getSpec().getSchedule().getScheduledOnly())
+            .setPaused(isPaused)
             .setStopped(service.getStopped())
             .setJob(JobRuns.isJob(service))
             .setCondition(condition)

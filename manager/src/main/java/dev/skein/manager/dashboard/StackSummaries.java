@@ -11,6 +11,7 @@ import dev.skein.manager.problem.state.ConditionCounts;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.stack.RevisionDiff;
 import dev.skein.manager.stack.StackViews;
+import dev.skein.manager.stack.state.Commits;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.stack.SharedVolumes;
 import dev.skein.proto.v1.Condition;
@@ -99,6 +100,10 @@ record StackSummaries(ViewContext context) {
         () -> services.stream().map(service -> service.getSpec().getName()),
         () -> {
           context.load(services).ifPresent(row::setLoad);
+          if (stack != null) {
+            row.addAllCommits(Commits.ofStack(context.state, stack, services));
+            row.setCopyOf(stack.getCopyOf().getStack());
+          }
           return row.build();
         });
   }

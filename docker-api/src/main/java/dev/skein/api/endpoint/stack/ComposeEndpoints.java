@@ -128,6 +128,7 @@ public record ComposeEndpoints(
     if (pasted.hasExpiresAfter()) {
       asked.setExpiresAfter(pasted.getExpiresAfter());
     }
+    asked.setUserMessage(pasted.getUserMessage());
     var answer = control.call().deployStack(asked.setDryRun(true).build());
     var digest = digest(answer);
     if (pasted.hasShown()) {

@@ -167,6 +167,7 @@ public final class RouteListing {
             .setWantedReplicas(service.getWantedTasks())
             .setTls(Routes.tls(route))
             .addAllGuards(RouteGuards.names(route))
+            .setNoRequestLog(route.getNoRequestLog())
             .setCertificate(status.brief())
             .setOrderAwaits(CertificateStatus.orderAwaits(state, route, now))
             .setProblem(status.problem());

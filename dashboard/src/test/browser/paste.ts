@@ -137,17 +137,20 @@ export async function restoresABackup(admin: Watcher): Promise<void> {
     await skein("exec", `${STACK}_db`, "sh", "-c", "echo the backup >/data/note");
     await skein("volume", "backup", volume);
     await skein("exec", `${STACK}_db`, "rm", "/data/note");
-    await asEachRole(admin, async (tab, role) => {
+    await asEachRole(admin, async (tab, role, may) => {
       const { page } = tab;
       await go(tab, "/volumes", role === "viewer" || role === "admin" ? volume : "Permission denied");
-      if (role !== "admin")
-        return isRefused(tab, ["Restore"], { "volumes/restore": { Name: volume, Overwrite: true } });
+      if (!may) return isRefused(tab, ["Restore"], { "volumes/restore": { Name: volume, Overwrite: true } });
+      if (role === "deployer") await go(tab, `/stacks/${STACK}?tab=volumes`, volume);
       await page.getByRole("button", { name: `Restore ${volume}` }).click();
-      await button(dialogOf(page), "Preview changes").click();
+      if (role === "admin") await button(dialogOf(page), "Preview changes").click();
       await shows(page, `Stop ${STACK}_db.1 while the data is replaced`);
       await tab.check();
+      if (role === "admin") {
+        await button(dialogOf(page), "Cancel").click();
+        return shows(page, "retained copy, kept until");
+      }
       await confirm(page, "Restore");
-      await shows(page, "retained copy, kept until");
       await go(tab, `/stacks/${STACK}?tab=logs`, "the backup is old");
     });
     await skein("volume", "repository", "rm", "nas");

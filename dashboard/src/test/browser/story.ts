@@ -9,6 +9,7 @@ import { text as bodyOf } from "node:stream/consumers";
 import type { Locator, Page } from "playwright-core";
 import { launch, PATIENCE_MS, shows, skein } from "./browser";
 import type { Watcher } from "./checks";
+import { answersDailyQuestions } from "./daily";
 import { editsAsEachRole } from "./edits";
 import { logsACommandIn } from "./login";
 import { deploysAPastedFile, restoresABackup, stopsStartsAndRunsAJob } from "./paste";
@@ -247,7 +248,9 @@ async function addsAChannelAndMutes(tab: Watcher): Promise<void> {
   await button(page, "Add a channel").click();
   await dialog.getByLabel("Name").fill("chat");
   await dialog.getByLabel("URL").fill(`http://${host}:${(receiver.address() as AddressInfo).port}/s3cret`);
+  await dialog.getByLabel("Deployments").selectOption({ index: 1 });
   await button(dialog, "Add a channel").click();
+  await shows(page, "announces deployments");
   await confirm("Test", "chat");
   await shows(page, "The test message was delivered");
   assert(bodies.some((body) => JSON.parse(body).Test));
@@ -425,6 +428,7 @@ try {
     backsUpOneOfTwoReplicas,
     fitsAPhone,
     removesAStackWithItsData,
+    answersDailyQuestions,
     refusesAViewer,
     function signsOn() {
       return signsInAtTheProvider(tab, host);

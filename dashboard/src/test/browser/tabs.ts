@@ -38,7 +38,7 @@ export type Role = "admin" | keyof typeof USERS;
 
 const tabs = new Map<Role, Watcher>();
 
-async function tabOf(role: Role, admin: Watcher): Promise<Watcher> {
+export async function tabOf(role: Role, admin: Watcher): Promise<Watcher> {
   const known = role === "admin" ? admin : tabs.get(role);
   if (known) return known;
   const browser = admin.page.context().browser();

@@ -65,11 +65,6 @@ export function Requests({ route }: { route: string }): VNode {
       }
     >
       <FilterForm filters={filters} repeat={repeat} />
-      {summary?.NoRequestLog && (
-        <Notice condition="idle">
-          This route doesn't log its requests, because it has <code>access-log=false</code>.
-        </Notice>
-      )}
       {log.failure && <Refusal failure={log.failure} />}
       {log.error && <Notice condition="failing">The search has stopped. {sentence(log.error)}</Notice>}
       <Warnings texts={log.warnings} />

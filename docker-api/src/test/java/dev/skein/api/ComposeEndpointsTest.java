@@ -37,6 +37,21 @@ class ComposeEndpointsTest {
   }
 
   @Test
+  void theHistoryHasThePastedFilesMessage(@TempDir Path directory) throws Exception {
+    try (var cluster = new TwoStacks(directory)) {
+      var request = new JsonObject();
+      request.addProperty("File", TwoStacks.file("shop", "third"));
+      request.addProperty("UserMessage", "A rehearsal");
+      var preview = JsonParser.parseString(cluster.ok("POST", PATH, request.toString()).body());
+      request.add("Shown", preview.getAsJsonObject().get("Shown"));
+      cluster.ok("POST", PATH, request.toString());
+
+      assertThat(cluster.ok("GET", "/skein/v1/stacks/shop/history", "").body())
+          .contains("A rehearsal");
+    }
+  }
+
+  @Test
   void theSavedVariablesReachOnlyTheReader(@TempDir Path directory) throws Exception {
     try (var cluster = new TwoStacks(directory)) {
       for (var variables : List.of(TwoStacks.SECRET, "<kept>")) {

@@ -90,7 +90,7 @@ class RolesTest {
       image.stored        | 200 200     200     200
       image.stored        | 200 200     200     200 | ?name=$S-web:1
       image.outdated      | 200 200     200     200
-      volume.list-cluster | 200 403     403     200
+      volume.list-cluster | 200 403     200     200
       repository.list     | 200 200     200     200
       repository.inspect  | 404 404     404     404 | any
       volume-checkpoint.list | 200 403  403     200

@@ -16,6 +16,7 @@ import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
 import dev.skein.manager.service.admission.SecretVariableRules;
 import dev.skein.manager.service.admission.ServiceAdmission;
+import dev.skein.manager.stack.state.GeneratedSecrets;
 import dev.skein.manager.stack.state.ReplacedSecrets;
 import dev.skein.manager.volume.admission.RepositoryAdmission;
 import dev.skein.manager.volume.state.BackupRepositories;
@@ -169,7 +170,7 @@ record ConfigAdmission(Kind<Config> kind, int dataBytes) implements KindRules<Co
             ? ReplacedSecrets.digestsAfter(state, config)
             : List.<Long>of();
     var version = Config.newBuilder().setId(update.id()).addAllReplacedDigests(replaced);
-    changes.add(creation(state, spec, version.setOutsideData(config.getOutsideData())));
+    changes.add(creation(state, spec, GeneratedSecrets.keepDataRecords(config, version)));
     if (kind.equals(Kinds.SECRET)) {
       RouteSecretRules.checkVersion(state, spec, update.now());
       RepositoryAdmission.checkVersion(state, spec);

@@ -77,7 +77,7 @@ public final class GeneratedSecretSweeper extends LeaderThread {
     }
     for (var secret : candidates) {
       var state = store.state();
-      var data = new StackData(state, Stacks.owner(Kinds.SECRET, secret));
+      var data = StackData.of(state, secret);
       if (secret.equals(state.objects(Kinds.SECRET).get(secret.getId()))
           && isUnused(state, secret)
           && volumes.stream().noneMatch(data::owns)) {

@@ -8,6 +8,7 @@ import dev.skein.manager.query.ClusterSecrets;
 import dev.skein.manager.rpc.Rejection;
 import dev.skein.manager.service.admission.SecretVariableRules;
 import dev.skein.manager.service.state.JobRuns;
+import dev.skein.manager.stack.state.GeneratedSecrets;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.model.route.Routes;
 import dev.skein.model.task.FileReference;
@@ -143,8 +144,8 @@ final class ResourceSteps {
     var promoted = version.toBuilder().setSuperseded(false);
     promoted.getSpecBuilder().clearLabels().putAllLabels(file.getSpec().getLabelsMap());
     promoted.getSpecBuilder().setGenerate(file.getSpec().getGenerate());
-    if (present != null && present.getOutsideData()) {
-      promoted.setOutsideData(true);
+    if (present != null) {
+      GeneratedSecrets.keepDataRecords(present, promoted);
     }
     if (!promoted.build().equals(version)) {
       trial.update(kind, promoted.build());

@@ -5,6 +5,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import dev.skein.common.text.LetterCase;
 import dev.skein.common.text.UserText;
 import dev.skein.common.time.Times;
+import dev.skein.manager.access.owner.RenamedSecrets;
 import dev.skein.manager.access.write.DeployerRights;
 import dev.skein.manager.admission.Admission;
 import dev.skein.manager.node.NodeNames;
@@ -121,7 +122,9 @@ public final class StackAdmission {
     if (request.getContent().getServicesCount() == 0) {
       problems.add("stack " + name, "it has no service: add one, or remove the stack");
     }
-    var draft = new DefinitionBuilder(state, stack, request, ids, problems, now);
+    var inherited = new ArrayList<String>();
+    var withValues = RenamedSecrets.inherit(state, principal, request, inherited);
+    var draft = new DefinitionBuilder(state, stack, withValues, ids, problems, now);
     var definition =
         NameAuthors.recorded(
             state,
@@ -155,7 +158,7 @@ public final class StackAdmission {
     source.describe(state, stack, dryRun.answer());
     copy.complete(revision, dryRun.state(), ids, dryRun.answer());
     dryRun.answer().addAllWarnings(kept);
-    dryRun.answer().addAllWarnings(draft.warnings());
+    dryRun.answer().addAllWarnings(draft.warnings()).addAllWarnings(inherited);
     dryRun.answer().addAllWarnings(new SharedVolumeAffinity(state).warnings(name, definition));
     var specs = definition.getServicesList().stream().map(StackService::getSpec).toList();
     dryRun.answer().addAllWarnings(TraefikHints.warnings(state, specs));

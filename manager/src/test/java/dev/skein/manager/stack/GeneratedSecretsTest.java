@@ -7,7 +7,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.TextFormat;
 import dev.skein.common.time.Times;
+import dev.skein.manager.access.owner.RenamedSecrets;
 import dev.skein.manager.access.plan.OwnerSweeper;
 import dev.skein.manager.mutation.Mutation;
 import dev.skein.manager.rpc.Rejection;
@@ -19,12 +21,14 @@ import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.ConfigSpec;
 import dev.skein.proto.v1.DeployStackRequest;
+import dev.skein.proto.v1.DeployStackResponse;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.Loss;
 import dev.skein.proto.v1.LossType;
 import dev.skein.proto.v1.MountType;
 import dev.skein.proto.v1.NodeVolumeNames;
+import dev.skein.proto.v1.Principal;
 import dev.skein.proto.v1.RemoveObjectRequest;
 import dev.skein.proto.v1.RollbackStackRequest;
 import dev.skein.proto.v1.UpdateObjectRequest;
@@ -35,6 +39,7 @@ import dev.skein.proto.v1.VolumeJobPhase;
 import dev.skein.proto.v1.VolumeJobType;
 import dev.skein.state.ChangeSets;
 import dev.skein.state.Kinds;
+import java.io.IOException;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -217,6 +222,76 @@ class GeneratedSecretsTest extends OwnersWorld {
     assertThat(losses(removal())).singleElement().asString().contains("backups or external data");
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aRenamedStackKeepsTheValue(boolean wasDeployedTooEarly) throws Exception {
+    deployed();
+    var value = secretOf(DB);
+    list(DATA);
+    removeStack("shop");
+    renameProject();
+    if (wasDeployedTooEarly) {
+      deployNews(ADMIN);
+      removeStack("news");
+    }
+
+    renameVolume(DATA, "news_data");
+    assertThat(survivesSweep()).isTrue();
+    var answer = deployNews(ADMIN);
+
+    assertThat(answer.getLossesList()).isEmpty();
+    assertThat(answer.getWarningsList()).anyMatch(it -> it.contains("gets the value of"));
+    assertThat(secretOf("news_db")).isEqualTo(value);
+
+    rotate("news_password", "rotated");
+    removeStack("news");
+    deployNews(ADMIN);
+    assertThat(secretOf("news_db")).isEqualTo("rotated");
+
+    removeStack("news");
+    list();
+    assertThat(survivesSweep()).isFalse();
+  }
+
+  @Test
+  void aRenameGivesTheValueNeitherToAnotherTeamNorToOtherData() throws Exception {
+    deployed();
+    var value = secretOf(DB);
+    list(DATA);
+    removeStack("shop");
+    renameProject();
+    deployNews(ADMIN);
+    removeStack("news");
+    renameVolume(DATA, "news_data");
+
+    list("news_data", "news_older");
+    assertThat(deployNews(ADMIN).getWarningsList()).anyMatch(it -> it.contains("may need"));
+    assertThat(secretOf("news_db")).isNotEqualTo(value);
+
+    removeStack("news");
+    list("news_data");
+    deployNews(deployer("news"));
+    assertThat(secretOf("news_db")).isNotEqualTo(value);
+  }
+
+  private void renameProject() throws IOException {
+    var text = TextFormat.printer().printToString(file).replace("shop", "news");
+    TextFormat.merge(text, file.clear());
+  }
+
+  private DeployStackResponse deployNews(Principal user) throws Rejection {
+    var answer =
+        commit(new StackAdmission(ids, user, world.now()).deploy(world.state(), file.build()));
+    world.passWorking(ofMinutes(1));
+    return answer;
+  }
+
+  private void renameVolume(String from, String to) {
+    RenamedSecrets.follow(world.state(), from, to, world.now()).forEach(world::change);
+    list(to);
+    world.passWorking(ofSeconds(1));
+  }
+
   @Test
   void removingItNeedsConsentOnlyWhileThereIsData() throws Exception {
     deployed();
@@ -372,9 +447,13 @@ class GeneratedSecretsTest extends OwnersWorld {
 
   /// Updates the secret as Docker's client does, and returns the id of the new version.
   private String rotate(String value) throws Rejection {
-    var secret = stored().toBuilder();
+    return rotate(PASSWORD, value);
+  }
+
+  private String rotate(String name, String value) throws Rejection {
+    var secret = requireNonNull(world.state().byName(Kinds.SECRET, name)).toBuilder();
     secret.getSpecBuilder().clearGenerate().setData(ByteString.copyFromUtf8(value));
-    var update = UpdateObjectRequest.newBuilder().setRef(PASSWORD);
+    var update = UpdateObjectRequest.newBuilder().setRef(name);
     update.getObjectBuilder().setSecret(secret);
     var id = ask(ADMIN, new Mutation.UpdateObject(update.build(), ids.next(), world.now())).id();
     world.passWorking(ofMinutes(1));

@@ -4,9 +4,12 @@ import dev.skein.cli.compose.model.ComposeKey;
 import dev.skein.cli.compose.model.ComposeProject;
 import dev.skein.cli.compose.model.ComposeValue;
 import dev.skein.manager.service.admission.OfflineSpecCheck;
+import dev.skein.model.volume.DataMount;
+import dev.skein.model.volume.Mounts;
 import dev.skein.proto.v1.BackupConsistency;
 import dev.skein.proto.v1.ServiceSpec;
 import dev.skein.proto.v1.VolumeBackupConfig;
+import java.util.Collection;
 import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -68,6 +71,27 @@ final class BackupKeys {
       service.error(
           "the stack's backups can't cover its data, because %s: write \"x-skein: {backup: false}\" under the service"
               .formatted(obstacle));
+    }
+  }
+
+  /// Warns of the volumes that only a `pre_start` step writes to, because steps have no backups.
+  void checkStep(
+      ComposeKey service,
+      ServiceSpec owner,
+      ServiceSpec step,
+      Collection<ServiceSpec.Builder> all) {
+    if (!owner.hasVolumeBackup() || step.getName().equals(owner.getName())) {
+      return;
+    }
+    for (var mount : DataMount.written(step.getTaskTemplate())) {
+      if (Mounts.isName(mount.source())
+          && all.stream()
+              .flatMap(spec -> DataMount.of(spec.getTaskTemplate()).stream())
+              .noneMatch(other -> other.source().equals(mount.source()))) {
+        service.warn(
+            "no backup covers the volume %s, which only a pre_start step mounts: mount it in the service too"
+                .formatted(mount.source()));
+      }
     }
   }
 

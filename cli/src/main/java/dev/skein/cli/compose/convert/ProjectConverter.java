@@ -78,6 +78,7 @@ final class ProjectConverter {
         if (!service.hasErrors()) {
           OfflineSpecCheck.problem(each.getSpec()).ifPresent(service::error);
         }
+        backups.checkStep(service, spec.build(), each.getSpec(), specs.values());
         content.addServices(images.withPullPolicy(pulled, each));
         StackBuilds.pullPeriod(pulled)
             .ifPresent(period -> periods.put(each.getSpec().getName(), period));

@@ -64,6 +64,42 @@ class BackupKeysTest {
   }
 
   @Test
+  void aJobInherits() throws IOException {
+    var file =
+        convert(
+            DAILY
+                + """
+                services:
+                  db: {image: a, volumes: ["data:/data"]}
+                jobs:
+                  report: {image: a, volumes: ["out:/out"], triggers: {manual: true}}
+                volumes: {data: {}, out: {}}
+                """);
+
+    assertThat(file.spec("report").getVolumeBackup()).isEqualTo(file.spec("db").getVolumeBackup());
+  }
+
+  @Test
+  void aVolumeThatOnlyAStepWritesToIsReported() throws IOException {
+    var services =
+        """
+        services:
+          db:
+            image: a
+            volumes: ["data:/data"]
+            pre_start: [{command: [dump], volumes: ["dumps:/dumps"]}]
+        volumes: {data: {}, dumps: {}}
+        """;
+
+    assertThat(convert(DAILY + services).warnings())
+        .filteredOn(it -> it.contains("backup"))
+        .singleElement()
+        .asString()
+        .contains("shop_dumps");
+    assertThat(convert(services).warnings()).noneMatch(it -> it.contains("backup"));
+  }
+
+  @Test
   void theListsApplyToTheServicesThatHaveSuchAMount() throws IOException {
     var file =
         convert(

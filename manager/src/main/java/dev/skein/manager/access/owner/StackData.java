@@ -18,17 +18,28 @@ public final class StackData {
   private final ClusterState state;
   private final String stack;
   private final Owners owners;
+  private final List<String> renamed;
 
   public StackData(ClusterState state, String stack) {
+    this(state, stack, List.of());
+  }
+
+  private StackData(ClusterState state, String stack, List<String> renamed) {
+    this.renamed = renamed;
     this.state = state;
     this.stack = stack;
     this.owners = new Owners(state, List.of(stack));
   }
 
+  /// Returns the data of a generated secret's stack, with the volumes that a rename took from it.
+  public static StackData of(ClusterState state, Config secret) {
+    return new StackData(state, Stacks.owner(Kinds.SECRET, secret), secret.getRenamedVolumesList());
+  }
+
   /// Describes some data that may need a generated secret; empty if the state shows none.
   public static Optional<String> needing(ClusterState state, Config secret) {
     var stack = Stacks.owner(Kinds.SECRET, secret);
-    return new StackData(state, stack)
+    return of(state, secret)
         .findVolume()
         .map(name -> "the data of volume " + name)
         .or(() ->
@@ -51,19 +62,26 @@ public final class StackData {
 
   /// Whether a named or anonymous volume is the stack's.
   public boolean owns(String volume) {
+    if (renamed.contains(volume)) {
+      return true;
+    }
     var replica = AnonymousVolumes.parse(volume);
     return replica != null
         ? ServiceNames.isOwn(state, replica.service(), stack)
         : owners.ofVolume(volume).stream().anyMatch(owner -> Owners.covers(owner, stack));
   }
 
+  private Optional<String> findVolume() {
+    return listVolumes(state).filter(this::owns).min(String::compareTo);
+  }
+
   /// The record of a volume stays while it has retained copies or checkpoints, or is on a removed
   /// node.
-  private Optional<String> findVolume() {
+  static Stream<String> listVolumes(ClusterState state) {
     var recorded = VolumeName.ANY.records(state).stream().map(Owners::volume);
     var listed =
         state.nodes().values().stream()
             .flatMap(node -> node.getDescription().getVolumes().getWithDataList().stream());
-    return Stream.concat(recorded, listed).filter(this::owns).min(String::compareTo);
+    return Stream.concat(recorded, listed);
   }
 }

@@ -33,6 +33,16 @@ public final class GeneratedSecrets {
     return ByteString.copyFromUtf8(value.toString());
   }
 
+  /// Gives the next version of a secret what the current one records about its stack's data.
+  public static Config.Builder keepDataRecords(Config current, Config.Builder next) {
+    if (current.hasRenamedAt()) {
+      next.setRenamedAt(current.getRenamedAt())
+          .clearRenamedVolumes()
+          .addAllRenamedVolumes(current.getRenamedVolumesList());
+    }
+    return next.setOutsideData(next.getOutsideData() || current.getOutsideData());
+  }
+
   /// Returns the version whose value a stack's secret keeps when it is deployed as generated: the
   /// current one, or else that of the latest revision that has one. Null if there is none.
   public static @Nullable Config findVersion(ClusterState state, String stack, String name) {

@@ -10,6 +10,8 @@ import dev.skein.manager.query.ObjectLookup;
 import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.review.Losses;
 import dev.skein.manager.rpc.Rejection;
+import dev.skein.manager.stack.state.GeneratedSecrets;
+import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.plan.VolumeJobRules;
 import dev.skein.manager.volume.service.VolumeFinder;
 import dev.skein.manager.volume.session.VolumeQueries.Inventories;
@@ -18,6 +20,7 @@ import dev.skein.manager.volume.state.VolumeBackupStates;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
+import dev.skein.manager.volume.state.VolumeRenames;
 import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.node.NodeStates;
 import dev.skein.model.volume.Mounts;
@@ -85,7 +88,10 @@ final class RestorePlan {
     this.state = rights.state();
     this.rights = rights;
     this.request = request;
-    this.snapshots = new SnapshotSelector(state, found);
+    this.snapshots =
+        new SnapshotSelector(
+            state,
+            request.getName().isEmpty() ? VolumeRenames.withPresentNames(state, found) : found);
     this.inventories = inventories;
     this.ids = ids;
     this.now = now;
@@ -122,7 +128,11 @@ final class RestorePlan {
             ? lostGroups(state, request).stream()
             : VolumeClaimHolders.of(state).stream()
                 .map(node -> VolumeGroup.of(state, node.getId(), request.getName()));
-    return groups.flatMap(group -> group.volumes().stream()).distinct().toList();
+    return groups
+        .flatMap(group -> group.volumes().stream())
+        .flatMap(name -> Stream.concat(Stream.of(name), VolumeRenames.formerNames(state, name)))
+        .distinct()
+        .toList();
   }
 
   /// The groups whose replicas wait for the lost node of the request, or else for any.
@@ -416,6 +426,20 @@ final class RestorePlan {
     }
   }
 
+  /// A database has its password in its data, and nobody else knows a generated one.
+  private void warnOfNewerSecrets(VolumeGroup group, VolumeSnapshot snapshot) {
+    for (var service : VolumeBackupStates.users(state, group)) {
+      var spec = service.getSpec();
+      GeneratedSecrets.neededByCopy(state, Stacks.owner(spec), List.of(spec)).values().stream()
+          .filter(secret -> Times.compare(secret.getCreatedAt(), snapshot.getTime()) > 0)
+          .map(secret ->
+              "generated secret %s is newer than the snapshot: if it is a database's password, set it in the restored database"
+                  .formatted(secret.getSpec().getName()))
+          .filter(text -> !warnings.contains(text))
+          .forEach(warnings::add);
+    }
+  }
+
   /// Refuses if the node has not told its volumes.
   private boolean has(Node node, List<String> names) throws Rejection {
     var inventory = inventories.byNode().get(node.getId());
@@ -475,6 +499,9 @@ final class RestorePlan {
     var job = rules.begin(draft, group);
     rights.requireJob(job);
     jobs.add(job);
+    if (request.getPathsCount() == 0) {
+      warnOfNewerSecrets(group, chosen.getFirst());
+    }
     if (other != null && other.getType() == VolumeJobType.VOLUME_JOB_TYPE_BACKUP) {
       abandoned.add(VolumeJobs.failed(other, "node " + name(group.nodeId()) + " was lost", now));
     }

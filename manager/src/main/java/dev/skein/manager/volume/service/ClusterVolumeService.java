@@ -22,6 +22,7 @@ import dev.skein.manager.volume.query.StandbyHealth;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.RepositoryCredentials;
 import dev.skein.manager.volume.state.VolumeClaimHolders;
+import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.access.Principals;
 import dev.skein.model.task.TaskStates;
@@ -107,8 +108,9 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
 
   private ClusterVolumeList list(ClusterVolumeQuery query)
       throws StatusException, InterruptedException {
-    var scope = sight();
+    var scope = sightWithDeployers();
     var state = scope.state();
+    var rights = new VolumeRights(Principals.CURRENT.get(), state);
     var only = query.getNode().isEmpty() ? null : ObjectLookup.node(state, query.getNode());
     var members = only == null ? List.copyOf(state.nodes().values()) : List.of(only);
     var found = questions.inventories(members, List.of(), VolumeFinder.PATIENCE);
@@ -123,6 +125,10 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
     nodes.stream()
         .flatMap(node -> rows.of(node, found.byNode().get(node.getId())).stream())
         .filter(row -> query.getName().isEmpty() || row.getName().equals(query.getName()))
+        .filter(row ->
+            !rights.isLimited()
+                || (!row.hasRetired()
+                    && rights.mayRestore(VolumeGroup.of(state, row.getNodeId(), row.getName()))))
         .sorted(
             Comparator.comparing(ClusterVolume::getName)
                 .thenComparing(ClusterVolume::hasRetired)
@@ -333,7 +339,7 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
 
   private VolumeJobList jobs(String ref) throws StatusException, InterruptedException {
     var user = Principals.CURRENT.get();
-    var scope = DeployerRights.limits(user) ? ReadScope.current(read()) : sight();
+    var scope = sightWithDeployers();
     var state = scope.state();
     var rights = new VolumeRights(user, state);
     var jobs =
@@ -450,6 +456,11 @@ public final class ClusterVolumeService extends ClusterVolumesGrpc.ClusterVolume
           "the cluster's volumes are for admins, and for viewers of all stacks");
     }
     return scope;
+  }
+
+  /// The caller must leave out what is not the deployer's.
+  private ReadScope sightWithDeployers() throws StatusException, InterruptedException {
+    return DeployerRights.limits(Principals.CURRENT.get()) ? ReadScope.current(read()) : sight();
   }
 
   private ClusterState read() throws StatusException, InterruptedException {

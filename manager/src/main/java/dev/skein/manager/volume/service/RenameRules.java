@@ -4,6 +4,7 @@ import static dev.skein.manager.rpc.Rejection.invalid;
 import static dev.skein.manager.rpc.Rejection.precondition;
 
 import dev.skein.common.text.UserText;
+import dev.skein.manager.access.owner.RenamedSecrets;
 import dev.skein.manager.access.owner.VolumeName;
 import dev.skein.manager.access.write.VolumeRights;
 import dev.skein.manager.node.NodeNames;
@@ -147,8 +148,8 @@ record RenameRules(VolumeRights rights, String from, String to) {
     return !rename.getDone() && Set.of(rename.getFrom(), rename.getTo()).equals(Set.of(from, to));
   }
 
-  /// Returns the record that keeps tasks from both names.
-  Change begin() throws Rejection {
+  /// Returns the records that keep tasks from both names, and generated secrets with the data.
+  List<Change> begin(Instant now) throws Rejection {
     var names = List.of(from, to);
     var users = users(names, true);
     for (var service : users(names, false)) {
@@ -186,7 +187,10 @@ record RenameRules(VolumeRights rights, String from, String to) {
     users.forEach(service -> record.addServiceIds(service.getId()));
     records.add(record.build());
     var cluster = state().clusterOrEmpty().toBuilder();
-    return ChangeSets.update(cluster.clearVolumeRenames().addAllVolumeRenames(records).build());
+    var changes = new ArrayList<>(RenamedSecrets.follow(state(), from, to, now));
+    changes.add(
+        ChangeSets.update(cluster.clearVolumeRenames().addAllVolumeRenames(records).build()));
+    return changes;
   }
 
   private void requireIdle(Node node, List<String> names) throws Rejection {
@@ -230,9 +234,19 @@ record RenameRules(VolumeRights rights, String from, String to) {
             .anyMatch(mounted -> !Collections.disjoint(mounted, names));
   }
 
-  /// Returns the stack that the new name belongs to, or "".
+  /// Returns the stack that the new name belongs to, or "". A removed or future stack is not known,
+  /// so the old name tells which part of the new one is the stack.
   String newStack() {
-    var stacks = new Owners(state(), List.of()).ofVolume(to);
+    var owners = new Owners(state(), List.of());
+    var stacks = owners.ofVolume(to);
+    if (stacks.isEmpty()) {
+      var old = owners.ofVolume(from).stream().filter(it -> from.startsWith(it + "_")).findFirst();
+      var key = from.substring(old.map(String::length).orElse(Math.max(0, from.indexOf('_'))));
+      if (key.startsWith("_") && to.endsWith(key)) {
+        return to.substring(0, to.length() - key.length());
+      }
+      stacks = old.filter(it -> to.startsWith(it + "_")).stream().toList();
+    }
     return stacks.size() == 1 && !stacks.getFirst().endsWith("*") ? stacks.getFirst() : "";
   }
 

@@ -63,7 +63,7 @@ record VolumeRenamer(
     rules.checkNames();
     var found = questions.inventories(state.nodes().values(), List.of(), VolumeFinder.PATIENCE);
     var holders = rules.holders(found);
-    var _ = mutations.commit(new Step(rules, each -> List.of(each.begin())));
+    var _ = mutations.commit(new Step(rules, each -> each.begin(clock.instant())));
     var answer = RenamedVolume.newBuilder();
     try {
       for (var node : holders) {

@@ -1,10 +1,15 @@
 package dev.skein.manager.volume.state;
 
+import dev.skein.common.time.Times;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.VolumeRename;
+import dev.skein.proto.v1.VolumeSnapshot;
 import dev.skein.state.ClusterState;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /// Queries on the renames of volumes that the cluster remembers. Pure.
@@ -28,6 +33,30 @@ public final class VolumeRenames {
         .map(VolumeRename::getTo)
         .findFirst()
         .orElse(null);
+  }
+
+  /// Returns the names that a volume had before it was renamed.
+  public static Stream<String> formerNames(ClusterState state, String volume) {
+    return all(state).stream()
+        .filter(rename -> rename.getDone() && rename.getTo().equals(volume))
+        .map(VolumeRename::getFrom);
+  }
+
+  /// Returns snapshots under the present names of their volumes, the newest first. Within one
+  /// backup, a renamed volume precedes the one that had its name then.
+  public static List<VolumeSnapshot> withPresentNames(
+      ClusterState state, List<VolumeSnapshot> snapshots) {
+    var all = new ArrayList<VolumeSnapshot>();
+    for (var snapshot : snapshots) {
+      snapshot.getClaimsList().stream()
+          .flatMap(claim -> Stream.ofNullable(state.serviceByName(claim.getService())))
+          .flatMap(service -> Stream.ofNullable(newName(state, service, snapshot.getVolume())))
+          .findFirst()
+          .ifPresent(name -> all.add(snapshot.toBuilder().setVolume(name).build()));
+    }
+    all.addAll(snapshots);
+    all.sort(Comparator.comparing(VolumeSnapshot::getTime, Times::compare).reversed());
+    return all;
   }
 
   /// Returns why a task must not start, because it would get an empty volume, or null if it may.

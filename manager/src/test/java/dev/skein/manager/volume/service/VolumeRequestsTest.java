@@ -21,6 +21,9 @@ import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeRenames;
 import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.BackupVolumeRequest;
+import dev.skein.proto.v1.ClusterVolume;
+import dev.skein.proto.v1.ClusterVolumeList;
+import dev.skein.proto.v1.ClusterVolumeQuery;
 import dev.skein.proto.v1.Config;
 import dev.skein.proto.v1.DispatcherMessage;
 import dev.skein.proto.v1.NodeState;
@@ -77,6 +80,7 @@ class VolumeRequestsTest {
   private final World world = VolumeWorld.create("z");
   private final IdSource ids = new IdSource(new SplittableRandom(1));
   private final Map<String, Set<String>> disks = new HashMap<>();
+  private final Map<String, String> labels = new HashMap<>();
   private final Set<String> failing = new HashSet<>();
   private final List<VolumeSnapshot> snapshots = new ArrayList<>();
   private final VolumeQueries questions = new VolumeQueries(this::answer, ids);
@@ -166,6 +170,7 @@ class VolumeRequestsTest {
       answer.setError("/mnt/nas is unplugged");
     } else if (question.hasRename()) {
       var rename = question.getRename();
+      labels.put(rename.getTo(), rename.getStack());
       disk(
           node,
           disk.stream()
@@ -378,6 +383,82 @@ class VolumeRequestsTest {
     var _ = rename("shop_pg", "shop_data");
     world.scale("shop_db", 1).work();
     assertThat(world.running("shop_db")).map(Task::getNodeId).containsExactly("z");
+  }
+
+  @Test
+  void aDeployerListsOnlyTheVolumesThatTheyMayBackUp() {
+    ClusterVolumeList list = call(it -> volumes.list(ClusterVolumeQuery.getDefaultInstance(), it));
+
+    assertThat(list.getVolumesList()).map(ClusterVolume::getName).containsExactly("shop_data");
+    assertThat(list.toString()).doesNotContain("bank");
+  }
+
+  @Test
+  void aLostNodeIsRestoredFromTheBackupBeforeARename() throws IOException {
+    add(snapshot("before", "shop_data"));
+    stop("shop_db");
+    var _ = rename("shop_data", "shop_pg");
+    mount("shop_pg");
+    world.scale("shop_db", 1).work();
+    disks.remove("z");
+    world.nodeState("z", NodeState.NODE_STATE_DOWN).work();
+
+    var restored = restore("all_lost: true");
+
+    assertThat(restored.getProblemsList()).isEmpty();
+    var job = restored.getJobs(0).getJob();
+    assertThat(job.getVolumesList()).containsExactly("shop_pg");
+    assertThat(job.getSnapshotsList())
+        .map(it -> it.getId() + " " + it.getVolume())
+        .containsExactly("before shop_pg");
+  }
+
+  @Test
+  void aVolumeTakesItsSecretsAndItsLabelToAStackThatIsNotDeployedYet() {
+    caller = Principals.LEADER;
+    generate("bank_password", "bank");
+    generate("shop_password", "shop");
+    world.removeService("bank_db").work().passWorking(Duration.ofMinutes(1));
+
+    var _ = rename("bank_data", "bank_pg");
+    var _ = rename("bank_pg", "the_news_pg");
+
+    assertThat(labels).isEqualTo(Map.of("bank_pg", "bank", "the_news_pg", "the_news"));
+    assertThat(world.state().objects(Kinds.SECRET).values())
+        .filteredOn(it -> it.getRenamedVolumesList().contains("the_news_pg"))
+        .map(Config::getId)
+        .containsExactly("bank_password");
+  }
+
+  @Test
+  void aRestoreWarnsOfAGeneratedSecretThatIsNewerThanTheSnapshot() throws IOException {
+    add(snapshot("older", "shop_data"));
+    world.pass(Duration.ofSeconds(1));
+    generate("shop_password", "shop");
+    world.update(
+        "shop_db",
+        spec -> {
+          var container = spec.getTaskTemplateBuilder().getContainerSpecBuilder();
+          var secret = container.addSecretsBuilder().setSecretName("shop_password");
+          secret.setSecretId("shop_password").getFileBuilder().setName("password");
+          return spec;
+        });
+    world.passWorking(Duration.ofMinutes(1));
+    var request = "name: 'shop_data' overwrite: true dry_run: true";
+
+    assertThat(restore(request).getWarningsList())
+        .singleElement()
+        .asString()
+        .contains("generated secret shop_password is newer");
+    add(snapshot("newer", "shop_data"));
+    assertThat(restore(request).getWarningsList()).isEmpty();
+  }
+
+  private void generate(String name, String stack) {
+    var secret = Config.newBuilder().setId(name);
+    secret.getSpecBuilder().setName(name).setGenerate(true).putLabels(Stacks.LABEL, stack);
+    secret.getSpecBuilder().setData(ByteString.copyFromUtf8("value"));
+    world.change(ChangeSets.create(Kinds.SECRET, secret.build()));
   }
 
   private void mount(String volume) {

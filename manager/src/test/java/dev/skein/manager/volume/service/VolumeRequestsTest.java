@@ -13,12 +13,14 @@ import dev.skein.manager.review.ChangeReview;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.backup.RepositoryKeys;
 import dev.skein.manager.volume.backup.VolumeBackupService;
+import dev.skein.manager.volume.plan.CheckpointRules;
 import dev.skein.manager.volume.plan.VolumeBackupPlanner;
 import dev.skein.manager.volume.plan.VolumeWorld;
 import dev.skein.manager.volume.session.VolumeQueries;
 import dev.skein.manager.volume.state.VolumeGroup;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.manager.volume.state.VolumeRenames;
+import dev.skein.manager.volume.state.VolumeStandbys;
 import dev.skein.model.access.Principals;
 import dev.skein.proto.v1.BackupVolumeRequest;
 import dev.skein.proto.v1.ClusterVolume;
@@ -34,11 +36,13 @@ import dev.skein.proto.v1.Repository;
 import dev.skein.proto.v1.RestoreVolumeRequest;
 import dev.skein.proto.v1.SnapshotList;
 import dev.skein.proto.v1.SnapshotQuery;
+import dev.skein.proto.v1.StandbyConfig;
 import dev.skein.proto.v1.Task;
 import dev.skein.proto.v1.User;
 import dev.skein.proto.v1.UserRole;
 import dev.skein.proto.v1.VolumeAnswer;
 import dev.skein.proto.v1.VolumeBackupConfig;
+import dev.skein.proto.v1.VolumeCheckpoint;
 import dev.skein.proto.v1.VolumeJob;
 import dev.skein.proto.v1.VolumeJobList;
 import dev.skein.proto.v1.VolumeJobQuery;
@@ -452,6 +456,26 @@ class VolumeRequestsTest {
         .contains("generated secret shop_password is newer");
     add(snapshot("newer", "shop_data"));
     assertThat(restore(request).getWarningsList()).isEmpty();
+  }
+
+  @Test
+  void aRenameEndsTheStandbyAndNoCheckpointBringsTheOldNameBack() {
+    world.update("shop_db", spec -> spec.setStandby(StandbyConfig.getDefaultInstance())).work();
+    assertThat(VolumeStandbys.of(world.state(), "z", "shop_data")).hasSize(1);
+    var checkpoint =
+        VolumeCheckpoint.newBuilder().setId("c").setNodeId("z").addVolumes("shop_data");
+    checkpoint.addAllClaims(VolumeGroup.of(world.state(), "z", "shop_data").claims());
+    stop("shop_db");
+
+    var _ = rename("shop_data", "shop_pg");
+    mount("shop_pg");
+    world.scale("shop_db", 1).work().passWorking(Duration.ofMinutes(1));
+
+    assertThat(VolumeStandbys.of(world.state(), "z", "shop_data")).isEmpty();
+    assertThat(VolumeStandbys.of(world.state(), "z", "shop_pg")).hasSize(1);
+    var rules = new CheckpointRules(world.state(), world.now());
+    assertThatThrownBy(() -> rules.revert("job", checkpoint.build()))
+        .hasMessageContaining("skein volume rename shop_pg shop_data");
   }
 
   private void generate(String name, String stack) {

@@ -164,10 +164,15 @@ export function CopiedVolumes({ status }: { status: Schema["StackStatus"] }): VN
   const isUnderWay = State === "deploying" && Copied.length > 0;
   const jobs = useWatch("/skein/v1/volume-jobs", {}, { everySeconds: 2, when: isUnderWay }).data?.Jobs ?? [];
   if (Copied.length === 0 || (!isUnderWay && State !== "deployed")) return null;
-  const progress = ({ Target = "", Node }: Schema["CopiedVolume"]): VNode | string => {
-    // A finished job may be that of an earlier copy.
-    const job = jobs.find(({ Job, Target: node }) => Job?.CopyOf?.[Target] && node === Node);
-    return job && job.Job?.Phase !== "done" && job.Job?.Phase !== "failed" ? <Phase row={job} /> : "–";
+  // A finished job may be that of an earlier copy. Deployers see no jobs of a copy, only the steps of its deployment.
+  const jobOf = ({ Target = "", Node }: Schema["CopiedVolume"]) =>
+    jobs.find(
+      ({ Job, Target: node }) =>
+        Job?.CopyOf?.[Target] && node === Node && Job.Phase !== "done" && Job.Phase !== "failed",
+    );
+  const progress = (volume: Schema["CopiedVolume"]): VNode | string => {
+    const job = jobOf(volume);
+    return job ? <Phase row={job} /> : "–";
   };
   return (
     <Card title={isUnderWay ? "Volumes being copied" : "Copied volumes"}>
@@ -178,7 +183,7 @@ export function CopiedVolumes({ status }: { status: Schema["StackStatus"] }): VN
           { title: "Volume", cell: ({ Target = "", Source }) => <Named name={Target} below={`from ${Source}`} /> },
           { title: "Node", style: "wide", cell: ({ Node }) => Node },
           { title: "Data as of", cell: ({ Time }) => (Time ? dateTime(Date.parse(Time)) : "–") },
-          isUnderWay && { title: "Progress", cell: progress },
+          isUnderWay && Copied.some(jobOf) && { title: "Progress", cell: progress },
         ]}
       />
     </Card>

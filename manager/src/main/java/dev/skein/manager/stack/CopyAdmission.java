@@ -22,6 +22,7 @@ import dev.skein.manager.stack.state.StackCopies;
 import dev.skein.manager.stack.state.Stacks;
 import dev.skein.manager.volume.state.VolumeJobs;
 import dev.skein.model.access.Principals;
+import dev.skein.model.service.ManualJobs;
 import dev.skein.model.stack.SharedVolumes;
 import dev.skein.model.volume.AnonymousVolumes;
 import dev.skein.proto.v1.CopiedVolume;
@@ -223,9 +224,10 @@ final class CopyAdmission {
     notes.addAll(secrets.notes());
     plan.addAllSecrets(secrets.copied());
     for (var spec : specs) {
-      if (spec.hasSchedule()) {
+      if (ManualJobs.isCronJob(spec)) {
         plan.addPausedJobs(spec.getName());
-      } else if (SharedVolumes.tasks(spec) > 0
+      } else if (!ManualJobs.isManual(spec)
+          && SharedVolumes.tasks(spec) > 0
           && !DATABASE.matcher(spec.getTaskTemplate().getContainerSpec().getImage()).matches()) {
         plan.addWorkers(spec.getName());
       }

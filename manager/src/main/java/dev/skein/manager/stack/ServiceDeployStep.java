@@ -20,6 +20,7 @@ import dev.skein.manager.volume.state.BackupRepositories;
 import dev.skein.model.cluster.FeatureLevels;
 import dev.skein.model.image.ImageName;
 import dev.skein.model.service.Defaults;
+import dev.skein.model.service.ManualJobs;
 import dev.skein.model.service.Mode;
 import dev.skein.model.service.RuntimeKind;
 import dev.skein.model.task.FileReference;
@@ -251,9 +252,9 @@ final class ServiceDeployStep {
 
   /// A copy's cron jobs could send mail to the source's customers, so only a user starts them.
   private boolean isPaused() {
-    return spec.hasSchedule()
+    return ManualJobs.isCronJob(spec)
         && (revision.hasCopy() || stack.hasCopyOf())
-        && (running == null || running.getStopped() || !present.hasSchedule());
+        && (running == null || running.getStopped() || !ManualJobs.isCronJob(present));
   }
 
   private boolean hasCompletedBefore() {

@@ -137,6 +137,22 @@ class CopyIsolationTest extends CopyWorld {
     assertThat(service("staging_mail").getStopped()).isTrue();
   }
 
+  @Test
+  void aManualJobIsReadyToRehearseAMigration() throws Rejection {
+    both(stack -> {
+      job(stack + "_migrate");
+      spec(stack + "_migrate").getScheduleBuilder().setExpression("@manual");
+    });
+    for (var refresh = 0; refresh < 2; refresh++) {
+      var plan = copied().getCopy();
+
+      assertThat(plan.getPausedJobsList()).isEmpty();
+      assertThat(plan.getWorkersList()).doesNotContain("staging_migrate");
+      assertThat(service("staging_migrate").getStopped()).isFalse();
+      assertThat(world.tasks(service("staging_migrate").getId())).isEmpty();
+    }
+  }
+
   private void start(StopStartRequest.Builder request) throws Rejection {
     new StopStartSteps(ReadScope.all(world.state()), request.setStart(true).build(), world.now())
         .changes()

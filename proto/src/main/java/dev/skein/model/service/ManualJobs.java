@@ -13,4 +13,9 @@ public final class ManualJobs {
   public static boolean isManual(ServiceSpecOrBuilder spec) {
     return spec.getSchedule().getExpression().equals(EXPRESSION);
   }
+
+  /// Whether the spec has a schedule that starts runs.
+  public static boolean isCronJob(ServiceSpecOrBuilder spec) {
+    return spec.hasSchedule() && !isManual(spec);
+  }
 }

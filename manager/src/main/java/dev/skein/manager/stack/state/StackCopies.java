@@ -1,5 +1,6 @@
 package dev.skein.manager.stack.state;
 
+import dev.skein.model.service.ManualJobs;
 import dev.skein.proto.v1.DeploymentState;
 import dev.skein.proto.v1.Service;
 import dev.skein.proto.v1.StackRevision;
@@ -69,7 +70,7 @@ public final class StackCopies {
   public static boolean isPaused(ClusterState state, Service service) {
     var stack = state.byName(Kinds.STACK, Stacks.owner(service.getSpec()));
     return service.getStopped()
-        && service.getSpec().hasSchedule()
+        && ManualJobs.isCronJob(service.getSpec())
         && stack != null
         && stack.hasCopyOf();
   }

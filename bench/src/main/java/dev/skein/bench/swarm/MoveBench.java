@@ -21,10 +21,11 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
 import java.util.function.BiFunction;
 
-/// Moves volumes between two nodes, beside plain rsync, and runs the [CopyBench].
+/// Moves volumes between two nodes, beside plain rsync, and runs the [CopyBench] and the
+/// [StackCopyBench].
 ///
-/// Arguments: parts (`speed,postgres,memory`; also `files` and `cp`), links (`free,gigabit`),
-/// megabytes (2000), files (1000000), rounds (3).
+/// Arguments: parts (`speed,postgres,memory`; also `files`, `cp` and `stack`), links
+/// (`free,gigabit`), megabytes (2000), files (1000000), rounds (3).
 @RealTime
 public record MoveBench(SwarmUnderTest swarm, MoveMethods movers, List<String> links, int rounds) {
   private static final int FILE_MEGABYTES = 50;
@@ -57,6 +58,11 @@ public record MoveBench(SwarmUnderTest swarm, MoveMethods movers, List<String> l
       if (parts.contains("cp")) {
         bench.copy(megabytes);
       }
+      if (parts.contains("stack")) {
+        var copies = new StackCopyBench(swarm, bench.movers, bench::write, rounds);
+        copies.compare(Math.ceilDiv(megabytes, FILE_MEGABYTES), FILE_MEGABYTES << 20);
+        copies.compare(files, 100);
+      }
       if (parts.contains("memory")) {
         bench.memory("large", megabytes + " MB");
         bench.fill("many", files, 100);
@@ -74,6 +80,10 @@ public record MoveBench(SwarmUnderTest swarm, MoveMethods movers, List<String> l
 
   private void fill(String volume, int files, int bytes) throws IOException {
     MoveMethods.skein(movers.source(), "volume create " + volume);
+    write(volume, files, bytes);
+  }
+
+  private void write(String volume, int files, int bytes) throws IOException {
     var random = new SplittableRandom(1);
     var content = new byte[bytes];
     for (var i = 0; i < files; i++) {

@@ -18,18 +18,6 @@ import java.util.List;
 @RealTime
 record StackCopyBench(SwarmUnderTest swarm, MoveMethods movers, Filler filler, int rounds) {
   private static final String SOURCE = "shop_data";
-  private static final String COMPOSE =
-      """
-      services:
-        db:
-          image: %s
-          command: sleep 86400
-          stop_signal: SIGKILL
-          volumes: ["data:/data"]
-          deploy: {placement: {constraints: ["node.hostname==%s"]}}
-      volumes:
-        data:
-      """;
 
   /// Writes random files into a volume.
   @FunctionalInterface
@@ -83,7 +71,18 @@ record StackCopyBench(SwarmUnderTest swarm, MoveMethods movers, Filler filler, i
 
   /// Returns the seconds that the command took.
   private double deploy(DevNode node, String arguments) throws IOException {
-    var text = COMPOSE.formatted(swarm.sandbox().image(), node.name());
+    var text = 
+        """
+        services:
+          db:
+            image: %s
+            command: sleep 86400
+            stop_signal: SIGKILL
+            volumes: ["data:/data"]
+            deploy: {placement: {constraints: ["node.hostname==%s"]}}
+        volumes:
+          data:
+        """.formatted(swarm.sandbox().image(), node.name());
     var file = Files.writeString(directory().resolve("compose.yaml"), text);
     var start = System.nanoTime();
     MoveMethods.skein(movers.manager(), "stack deploy -c %s %s".formatted(file, arguments));

@@ -1,7 +1,6 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../api/calls";
-import { useWatch } from "../api/hooks";
 import type { Schema } from "../api/types";
 import { href } from "../router";
 import { command, count } from "../text/format";
@@ -51,7 +50,6 @@ export function ServiceActions({ view, service }: { view: View; service: Row }):
           done={`Started ${Name}.`}
         >
           <p>This starts a new run of the job. Its settings {service.Manual ? "" : "and schedule "}don't change.</p>
-          {service.Manual && service.Stack && <Prerequisites job={service} />}
           <Warnings
             texts={service.RunningTasks > 0 ? ["The job is running, and the new run may stop its tasks."] : []}
           />
@@ -109,16 +107,6 @@ export function ServiceActions({ view, service }: { view: View; service: Row }):
       </Action>
     </>
   );
-}
-
-/** Only `skein stack run` first runs the jobs that a manual job depends on. */
-function Prerequisites({ job: { Name, Stack: stack } }: { job: Row }): VNode {
-  const order = useWatch("/skein/v1/views/stacks/{name}", { name: stack }).data?.Status?.Order;
-  const services = useWatch("/skein/v1/views/services", { stack, limit: 200 }).data?.Rows ?? [];
-  const needed = order?.find(({ Spec }) => Spec?.Name === Name)?.DependsOn?.map(({ Service }) => Service) ?? [];
-  const jobs = services.filter((each) => each.Job && needed.includes(each.Name)).map((each) => each.Name);
-  const text = `This doesn't run the jobs that ${Name} depends on: ${jobs.join(", ")}. Run them first, or use “skein stack run”.`;
-  return <Warnings texts={jobs.length > 0 ? [text] : []} />;
 }
 
 function StackNote({ service }: { service: Row }): VNode | null {

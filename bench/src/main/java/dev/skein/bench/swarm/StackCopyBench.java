@@ -71,7 +71,7 @@ record StackCopyBench(SwarmUnderTest swarm, MoveMethods movers, Filler filler, i
 
   /// Returns the seconds that the command took.
   private double deploy(DevNode node, String arguments) throws IOException {
-    var text = 
+    var text =
         """
         services:
           db:
@@ -82,7 +82,8 @@ record StackCopyBench(SwarmUnderTest swarm, MoveMethods movers, Filler filler, i
             deploy: {placement: {constraints: ["node.hostname==%s"]}}
         volumes:
           data:
-        """.formatted(swarm.sandbox().image(), node.name());
+        """
+            .formatted(swarm.sandbox().image(), node.name());
     var file = Files.writeString(directory().resolve("compose.yaml"), text);
     var start = System.nanoTime();
     MoveMethods.skein(movers.manager(), "stack deploy -c %s %s".formatted(file, arguments));

@@ -180,8 +180,12 @@ final class OrphanedServices {
     }
     var renamed = claim.getVolume().replaceFirst("^" + Pattern.quote(project), stack);
     steps.add("skein volume rename %s %s".formatted(claim.getVolume(), renamed));
-    return "service %s: it does not get the data that %s has in the volume %s. That is correct for a separate environment. If you have renamed the project instead, and the new volumes hold nothing that you need, run \"%s\", rename its other volumes too, and deploy again"
+    return "service %s: it does not get the data that %s has in the volume %s. That is correct for a separate environment; for a copy of the data, add --data-from %s. If you have renamed the project instead, and the new volumes hold nothing that you need, run \"%s\", rename its other volumes too, and deploy again"
         .formatted(
-            spec.getName(), claim.getService(), claim.getVolume(), String.join(" && ", steps));
+            spec.getName(),
+            claim.getService(),
+            claim.getVolume(),
+            project,
+            String.join(" && ", steps));
   }
 }

@@ -349,6 +349,7 @@ class ProjectDataTest extends StackWorld {
         .singleElement()
         .asString()
         .contains("does not get the data that shop_db has", "correct for a separate environment")
+        .contains("add --data-from shop.")
         .contains("skein stack rm shop && skein volume rename shop_data store_data");
   }
 }

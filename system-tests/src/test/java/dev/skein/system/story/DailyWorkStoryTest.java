@@ -136,7 +136,8 @@ final class DailyWorkStoryTest {
     Await.soon(
         "the next request has the next commit",
         () -> assertThat(run("skein route logs " + SHOP + "/checkout/8").text()).contains(fixed));
-    var ids = "skein route logs %s/product --since %s --format {{.RequestID}}".formatted(SHOP, began);
+    var ids =
+        "skein route logs %s/product --since %s --format {{.RequestID}}".formatted(SHOP, began);
     assertThat(run(ids + " | sort -u | wc -l").ok().text()).isEqualTo(String.valueOf(REQUESTS));
   }
 
@@ -187,7 +188,9 @@ final class DailyWorkStoryTest {
       query("shop", "DROP TABLE customers");
       run("skein volume backup shop_data").ok();
 
-      run("skein stack deploy --data-from shop@%s --expires 2h --service db rescue".formatted(before)).ok();
+      run("skein stack deploy --data-from shop@%s --expires 2h --service db rescue"
+              .formatted(before))
+          .ok();
       run("skein exec rescue_db pg_dump -t customers | skein exec -i shop_db psql -q").ok();
 
       awaitMore(orders);

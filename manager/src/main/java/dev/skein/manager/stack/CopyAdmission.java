@@ -161,6 +161,11 @@ final class CopyAdmission {
           "stack %s has no deployed revision to refresh: deploy it from a Compose file",
           keys.target());
     }
+    if (Stacks.isDeploying(stack) && !Stacks.latest(stack).hasCopy()) {
+      throw Rejection.precondition(
+          "stack %s is being deployed, and a refresh would undo that: wait until it has ended",
+          keys.target());
+    }
     var content = refresh.clearPrune().getContentBuilder().clear();
     var services = StackProtections.bare(state, current).getServicesList();
     content.addAllServices(services);

@@ -138,6 +138,18 @@ class StackCopyTest extends CopyWorld {
   }
 
   @Test
+  void aRequestWithoutContentDoesNotUndoARunningDeployment() throws Rejection {
+    copied();
+    file.clearDataFrom();
+    container("staging_web").addEnv("V=2");
+    deploy();
+
+    file.clearContent().getDataFromBuilder().setStack("shop");
+
+    assertThatThrownBy(this::dryRun).hasMessageContaining("is being deployed");
+  }
+
+  @Test
   void noJobSwitchesIfAnotherFailsAtTheLastMomentAndTheStackRunsAgain() throws Rejection {
     var restores = stagedRefresh();
     VolumeWorld.report(world, restores.getFirst().getId());

@@ -68,7 +68,10 @@ class ClientPathTest {
   /// These read Docker's daemon, whose answers have fields that no message describes.
   private static final String DOCKERS_READERS =
       "ComposeContainers ContainerImages ContainerKeysReader DataLayout SourceStack SourceSurvey"
-          + " SwarmServices";
+          + " SwarmServices ";
+
+  /// These read an exported Compose file, which no message describes either.
+  private static final String COMPOSE_READERS = "JobFields StepFields";
 
   private static JavaClasses client() {
     // By path, because the tests of these packages may use whatever they like.
@@ -124,7 +127,7 @@ class ClientPathTest {
     }
     assertThat(users)
         .containsExactlyInAnyOrderElementsOf(
-            (PATH_USERS + DOCKERS_READERS)
+            (PATH_USERS + DOCKERS_READERS + COMPOSE_READERS)
                 .lines()
                 .flatMap(line -> Stream.of(line.split(" ")))
                 .toList());

@@ -46,9 +46,11 @@ class JsonPathsTest {
           "ContainerImages Manifests",
           // The Compose files of an import. "s" ends a kind's plural.
           "ComposeContainers configs",
+          "ComposeContainers jobs",
           "ComposeContainers services",
           "ComposeContainers source",
           "ComposeContainers target",
+          "ComposeContainers triggers.schedule",
           "DataLayout services",
           "DataLayout target",
           "DataLayout volumes",
@@ -59,13 +61,19 @@ class JsonPathsTest {
           "SwarmServices external",
           "SwarmServices s",
           "SwarmServices volumes",
+          // An exported Compose file.
+          "JobFields concurrency",
+          "JobFields depends_on",
+          "JobFields deploy",
+          "JobFields reservations",
+          "JobFields resources",
+          "StepFields deploy.mode",
           // A field of Docker that the daemon refuses unless it has its default.
           "ServiceSpecEdit Isolation",
           // Only Docker's daemon sends them.
           "SourceSurvey SecurityOptions",
           "VersionCommand Server.GitCommit",
           // The client describes itself.
-          "VersionCommand Client",
           "VersionCommand Client.Arch",
           "VersionCommand Client.JavaVersion");
 

@@ -161,6 +161,7 @@ class PartListTest {
             "fresh-package-12",
             "fresh-package-13",
             "known-bugs",
+            "recipes",
             "simulated-months",
             "simulated-months-0",
             "simulated-months-500",

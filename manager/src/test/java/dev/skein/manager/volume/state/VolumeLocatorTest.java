@@ -339,7 +339,10 @@ class VolumeLocatorTest {
     var renamed = container();
     renamed.getTaskTemplateBuilder().getContainerSpecBuilder().getMountsBuilder(0).setSource("dta");
     assertThat(update(renamed))
-        .containsExactly("db no longer mounts the volume data on node z, where its data stays");
+        .singleElement()
+        .asString()
+        .startsWith("db no longer mounts the volume data on node z, where its data stays")
+        .contains("skein volume rename data dta");
     assertThat(update(container())).isEmpty();
   }
 

@@ -139,7 +139,7 @@ export async function restoresABackup(admin: Watcher): Promise<void> {
     await skein("exec", `${STACK}_db`, "rm", "/data/note");
     await asEachRole(admin, async (tab, role, may) => {
       const { page } = tab;
-      await go(tab, "/volumes", role === "viewer" || role === "admin" ? volume : "Permission denied");
+      await go(tab, "/volumes", role === "stranger" ? "There are no volumes" : volume);
       if (!may) return isRefused(tab, ["Restore"], { "volumes/restore": { Name: volume, Overwrite: true } });
       if (role === "deployer") await go(tab, `/stacks/${STACK}?tab=volumes`, volume);
       await page.getByRole("button", { name: `Restore ${volume}` }).click();

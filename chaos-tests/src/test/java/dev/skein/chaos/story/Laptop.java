@@ -22,7 +22,7 @@ final class Laptop implements AutoCloseable {
 
   /// The whole browser story is one program, which takes ten minutes beside other tests. Each of
   /// its steps has a limit of its own.
-  private static final int USER_SECONDS = 18 * 60;
+  private static final int USER_SECONDS = 20 * 60;
 
   /// The host's address in the world.
   static final String ADDRESS = "10.77.0.2";

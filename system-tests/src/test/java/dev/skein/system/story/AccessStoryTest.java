@@ -90,6 +90,7 @@ final class AccessStoryTest {
           Map.entry("skein.v1.ClusterVolumes/List", MANAGERS),
           Map.entry("skein.v1.ClusterVolumes/Inspect", MANAGERS),
           Map.entry("skein.v1.ClusterVolumes/Remove", MANAGERS),
+          Map.entry("skein.v1.ClusterVolumes/Rename", MANAGERS),
           Map.entry("skein.v1.ClusterVolumes/Move", MANAGERS),
           Map.entry("skein.v1.ClusterVolumes/Failover", MANAGERS),
           Map.entry("skein.v1.ClusterVolumes/Migrate", MANAGERS),

@@ -46,7 +46,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// failed request, refreshes staging, and recovers a dropped table.
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @NeedsRoot
-@ReleaseOnly(cheaper = {"CoreStoryTest", "StackStoryTest", "ContainerLabStoryTest"})
+@ReleaseOnly(cheaper = {"CoreStoryTest", "StackStoryTest", "ProjectDataStory"})
 final class DailyWorkStoryTest {
   private static final int REQUESTS = 100_000;
   private static final int CLIENTS = 10;
